@@ -141,6 +141,7 @@ class World {
 };
 
 World::World() {
+  state_.feature_level = kFeatureLevel;
   entry::Entry up;
   up.mutable_server_up();
   apply(up);

@@ -58,6 +58,7 @@ class PooledDriver : public Driver, public ConnectionHandler {
   [[nodiscard]] bool is_finished() const override { return lost_ == connections_.size(); }
 
  protected:
+  [[nodiscard]] bool is_closing() const { return closing_; }
   [[nodiscard]] Connection& connection(size_t index) { return connections_[index]; }
   [[nodiscard]] size_t connection_count() const { return connections_.size(); }
   [[nodiscard]] size_t lost_count() const { return lost_; }

@@ -113,6 +113,8 @@ void RequestDriver::end_operation(Connection& connection, Slot& slot, Nanosecond
 }
 
 void RequestDriver::on_lost(Connection& connection, std::string_view why) {
+  // ClickHouse Keeper does not answer closeSession.
+  if (is_closing()) return PooledDriver::on_lost(connection, why);
   // Every outstanding request is one operation of the connection, or a step of one.
   under_way_ -= std::min<uint64_t>(under_way_, connection.outstanding());
   share().recorder.failed("unanswered on a lost connection", connection.outstanding());

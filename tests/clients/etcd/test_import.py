@@ -40,6 +40,17 @@ class Import(EtcdCase):
         self.tool('import', '-', '/copy', stdin=part.replace('\n', '\r\n').encode('utf-16'))
         self.assertEqual(self.run_command('get', '/copy/a/below'), '/copy/a/below\ngrüße\n\n\n')
 
+    def test_the_prefix_may_be_shorter_than_the_path_that_all_keys_share(self):
+        self.run_command('put', f'{self.root}/global/a', 'one')
+        keys = self.run_command('get', '--prefix', f'{self.root}/', '-w', 'json').encode()
+        self.tool('diff', '-', self.root, stdin=keys)
+        self.run_command('put', f'{self.root}/stale', 'x')
+        self.assertEqual(self.tool('diff', self.root, '-', '-o', 'text', stdin=keys, code=7).out,
+                         'only-left\t/stale\n')
+        self.tool('import', '--delete', '--prefix', '/other', '-', stdin=keys, code=2)
+        self.tool('import', '--delete', '--prefix', self.root, '-', stdin=keys)
+        self.tool('diff', '-', self.root, stdin=keys)
+
     def test_import_takes_keys_that_are_no_paths(self):
         with EtcdServer() as other:
             etcdctl(other.address, 'put', 'imported//a', 'one')

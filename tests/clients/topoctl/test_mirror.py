@@ -286,7 +286,7 @@ class Following(unittest.TestCase):
         self.assertEqual(self.old.get_data(f'{self.root}/a/b')[0], b'one')
 
     def test_bad_places_are_refused(self):
-        for words, what in ((['nowhere', self.target.address], 'names no servers'),
+        for words, what in ((['./file', self.target.address], 'names no servers'),
                             ([self.source.address, self.source.address], 'the same servers'),
                             ([self.source.address, self.target.address, '/none'],
                              'there is no znode /none')):

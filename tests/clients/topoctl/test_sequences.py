@@ -95,22 +95,20 @@ class Sequences(ToolCase):
         closed = self.tool('stat', '/closed/emptied', '-o', 'json').json
         self.assertEqual((closed['acl'], closed['cversion']), (['world:anyone:r'], 2 * MADE))
 
-    def test_a_number_that_is_too_far_away_is_said(self):
+    def test_a_number_that_is_far_away_is_carried_over(self):
         export = self.tool('export', '/app').json
         for node in export['znodes']:
             if node['path'] == '/queue':
                 node['stat']['cversion'] = 10_000_000
-        for options in (['--dry-run'], []):
-            said = self.tool('import', '-', '/far', *options, stdin=json.dumps(export).encode()).err
-            self.assertIn('/far/queue: the next sequential child gets number 3, ', said)
-            self.assertIn('5000001', said)
+        self.tool('import', '-', '/far', stdin=json.dumps(export).encode())
+        self.assertEqual(self.next_name('/far/queue'), '/far/queue/job-0005000001')
 
     def test_where_counting_is_forbidden_it_is_said(self):
         self.tool('put', '--acl', 'world:anyone:ra', '/kept/emptied')
         stat = {'cversion': 5, 'numChildren': 1}
         export = {'format': 'topoctl export 1',
                   'znodes': [{'path': '', 'encoding': 'text', 'value': '', 'stat': stat}]}
-        done = self.tool('import', '-', '/kept/emptied', '-o', 'json',
+        done = self.tool('import', '-', '/kept/emptied', '-o', 'json', code=7,
                          stdin=json.dumps(export).encode())
         self.assertIn('/kept/emptied: the next sequential child gets number 0, ', done.err)
         self.assertIn('permission denied', done.err)

@@ -4,9 +4,9 @@
 
 namespace topod::ctl {
 
-Result<ConnectString> parse_connect_string(std::string_view text) {
-  const auto invalid = [](const std::string& why) {
-    return failure(ExitCode::kUsage, "--servers: " + why);
+Result<ConnectString> parse_connect_string(std::string_view text, const std::string& origin) {
+  const auto invalid = [&](const std::string& why) {
+    return failure(ExitCode::kUsage, origin + ": " + why);
   };
   ConnectString parsed;
   for (const std::string& item : split<std::string>(text, ',')) {

@@ -14,6 +14,8 @@ struct ConnectString {
   bool needs_tls = false;  // a URL has the scheme https
 };
 
-[[nodiscard]] Result<ConnectString> parse_connect_string(std::string_view text);
+// `origin` names the option or operand in an error.
+[[nodiscard]] Result<ConnectString> parse_connect_string(std::string_view text,
+                                                         const std::string& origin = "--servers");
 
 }  // namespace topod::ctl

@@ -16,6 +16,8 @@ constexpr size_t kHeaderBytes = 8;  // number and kind of a request
 size_t length_of(const client::Request& request) { return kHeaderBytes + request.body.size(); }
 
 std::optional<bool> is_taken(client::Client& client, size_t length) {
+  // Keeper would take the padding for another request.
+  if (client.is_keeper()) return std::nullopt;
   client::Request request = client::exists_request("/");
   // Servers skip what follows the fields that they know.
   request.body.resize(std::max(request.body.size(), length - std::min(length, kHeaderBytes)));

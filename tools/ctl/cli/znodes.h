@@ -38,6 +38,8 @@ struct Znode {
   // with the same children and the same ACL, whatever was written to it.
   bool steady = true;
   bool steady_shape = true;
+  // The sequence counter, if it was read apart from the Stat.
+  std::optional<int64_t> counter = {};
 };
 
 // How many children it has ever had, as ZooKeeper and topod show it: cversion counts creations and

@@ -1,5 +1,6 @@
 // Commands that write a whole subtree: import and copy.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "tools/ctl/base/text.h"
@@ -7,9 +8,11 @@
 #include "tools/ctl/history/evidence.h"
 #include "tools/ctl/history/record_guard.h"
 #include "tools/ctl/nodes/inheritance.h"
-#include "tools/ctl/nodes/sequence.h"
+#include "tools/ctl/nodes/keeper.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/reports/gateway.h"
+#include "tools/ctl/transfer/etcd_export.h"
+#include "tools/ctl/transfer/omissions.h"
 #include "tools/ctl/transfer/restore.h"
 #include "tools/ctl/transfer/source.h"
 
@@ -20,6 +23,7 @@ namespace {
 struct ImportCommandOptions {
   std::string from;
   std::string to;
+  std::string prefix;
   bool dry_run = false;
   bool fuzzy = false;
   bool other_ensemble = false;
@@ -40,6 +44,8 @@ void declare_import(CLI::App& app, ImportCommandOptions& options) {
       ->type_name(kFileType)
       ->required();
   takes_paths(app.add_option("path", options.to, "destination path (default: the exported path)"));
+  app.add_option("--prefix", options.prefix, "the prefix that etcdctl was given")
+      ->type_name("PATH");
   declare_import_flags(app, options);
 }
 
@@ -100,12 +106,59 @@ Result<RestoreVerdict> guard_import(Context& context, const Source& target, cons
   return guard_records(ensembles, {guarded}, evidence, force);
 }
 
+void adapt_to_target(const Context& context, Exported& wanted, const std::string& target,
+                     bool is_keeper) {
+  std::erase_if(wanted.nodes, [&](const auto& node) {
+    const std::string path = path_below(target, node.first);
+    if (announces_keeper(path)) context.warn(skipped_announcement_text(path));
+    return announces_keeper(path) || (is_keeper && path == kKeeperPath);
+  });
+  if (!is_keeper) return;
+  for (auto& [relative, node] : wanted.nodes) {
+    node.is_container = false;
+    node.ttl_ms.reset();
+  }
+}
+
+// Keeper accepts an ACL with a scheme that it does not know, and drops that entry.
+Result<void> check_stored_acls(Znodes& znodes, const Exported& wanted, const std::string& target) {
+  const Exported stored = TRY(read_target(znodes, target));
+  for (const auto& [relative, node] : stored.nodes) {
+    const auto source = wanted.nodes.find(relative);
+    if (source == wanted.nodes.end() || !source->second.has_acls || source->second.is_ephemeral ||
+        source->second.acls == node.acls) {
+      continue;
+    }
+    return failure(ExitCode::kFindings,
+                   path_below(target, relative) +
+                       ": Keeper stored another ACL than the source has, because it lacks a "
+                       "scheme. `topoctl diff` lists all such znodes");
+  }
+  return {};
+}
+
+// Counts the znodes whose data version differs from the source's once the plan is done.
+size_t other_versions(const Exported& wanted, const Exported& there, const ImportPlan& plan) {
+  std::set<std::string_view> updated;
+  for (const ImportStep& step : plan.steps) {
+    if (step.kind == ImportStep::Kind::kUpdate) updated.insert(step.relative);
+  }
+  return static_cast<size_t>(std::ranges::count_if(wanted.nodes, [&](const auto& node) {
+    const auto before = there.nodes.find(node.first);
+    int64_t version = before == there.nodes.end() ? 0 : before->second.stat.version;
+    if (updated.contains(node.first)) ++version;
+    return !node.second.is_ephemeral && version != node.second.stat.version;
+  }));
+}
+
 // `source` is null for a file.
 Result<int> bring(Context& context, Exported wanted, const Znodes* source, const Source& place,
                   const ImportCommandOptions& options) {
   const std::string& target = place.path;
   Znodes& znodes = *TRY(connect(context, place));
   TRY(must_be_same_cluster(context, options.from, wanted.cluster, znodes, options.other_ensemble));
+  const bool is_keeper = znodes.client().is_keeper();
+  adapt_to_target(context, wanted, target, is_keeper);
   const auto there = TRY(read_target(znodes, target));
   make_leased_parents_directories(wanted, there, options.import.remove);
   const auto above = TRY(place_acls(context, wanted, znodes, target));
@@ -123,10 +176,6 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
   context.out().flush();
   TRY(announce(context, verdict, options.force));
   if (options.dry_run) {
-    for (const ImportCount& count : plan.counts) {
-      if (count.next - count.before <= kCountedUpMax) continue;
-      context.warn(low_count_text(count, kTooFarToCount));
-    }
     return plan.conflicts.empty() ? kDone : static_cast<int>(ExitCode::kConflict);
   }
   if (!plan.conflicts.empty()) {
@@ -136,12 +185,12 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
                        plan.conflicts.front() +
                        "; nothing was done. See --dry-run and --overwrite");
   }
-  const auto left = TRY(execute(znodes, plan, wanted, above,
-                                "Run the same command again to continue (import and copy need "
-                                "--overwrite if they were setting ACLs)"));
+  const auto low = TRY(execute(context, znodes, plan, wanted, above,
+                               "Run the same command again to continue (import and copy need "
+                               "--overwrite if they were setting ACLs)"));
   for (const ImportStep& step : plan.steps) {
     // Only a backup tells that the znode was persistent.
-    if (!wanted.is_backup || step.kind != ImportStep::Kind::kUpdate) continue;
+    if (!wanted.is_backup || is_keeper || step.kind != ImportStep::Kind::kUpdate) continue;
     if (step.path == "/" ||
         !may_update_container(wanted.nodes.at(step.relative), there.nodes.at(step.relative))) {
       continue;
@@ -150,17 +199,34 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
     if (!made) context.warn(possible_container_text(step.path, made.error().what));
   }
   json["lowCounts"] = Json::array();
-  for (const ImportLeft& one : left) {
-    json["lowCounts"].push_back({{"path", one.count.path}, {"next", one.count.before}});
+  for (const CounterGoal& goal : low) {
+    json["lowCounts"].push_back({{"path", goal.path}, {"next", goal.current}});
   }
-  const size_t counted_up = plan.counts.size() - left.size();
-  context.out().print_done(target + ": " + plan_summary(plan, counted_up), json);
-  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
+  const Omissions omissions{.versions = other_versions(wanted, there, plan),
+                            .ephemerals = plan.ephemerals,
+                            .loses_types = !wanted.is_backup || is_keeper,
+                            .loses_null = is_keeper};
+  json["notCarriedOver"] = omissions.json();
+  context.out().print_done(target + ": " + plan_summary(plan, plan.counts.size() - low.size()),
+                           json);
+  context.out().note(omissions.text());
+  context.out().flush();
+  TRY(refuse_low_counters(context, low));
+  if (is_keeper) TRY(check_stored_acls(znodes, wanted, target));
   return kDone;
 }
 
 Result<int> run_import(Context& context, const ImportCommandOptions& options) {
   auto wanted = TRY(read_export(options.from));
+  if (!options.prefix.empty()) {
+    const std::string prefix = without_slash(options.prefix);
+    if (!wanted.is_from_etcd || !is_within(wanted.root, prefix)) {
+      return failure(ExitCode::kUsage,
+                     "--prefix needs the output of etcdctl, and all its keys must be below " +
+                         prefix + "; nothing was done");
+    }
+    widen_to_prefix(wanted, prefix);
+  }
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
     return failure(ExitCode::kUsage, options.from + ": " + trouble + "; nothing was done");
   }
@@ -211,10 +277,10 @@ std::vector<Command> import_commands() {
        "ancestors.\n"
        "Containers and TTL nodes keep their type if they come from a backup, and become "
        "persistent\n"
-       "if they come from export. Sequence counters are carried over; if a counter is more than a\n"
-       "million ahead, a warning gives the number that is used instead.\n\n"
+       "if they come from export. Sequence counters are carried over, and the exit code is 7 if\n"
+       "one stays low.\n\n"
        "From etcd, import reads the output of `etcdctl get --prefix PATH -w json` and skips keys\n"
-       "with a lease. The exported path is the deepest one that all keys share.",
+       "with a lease. The exported path is --prefix, or else the deepest one that all keys share.",
        "topoctl import --dry-run vitess.json\n"
        "topoctl import vitess.json /vitess-copy\n"
        "etcdctl get --prefix /vitess -w json | topoctl import -\n"

@@ -59,15 +59,7 @@ Result<Exported> past_subtree(const Past& past, const Exported& there,
                        " did not exist then, or was an ephemeral or a lock: nothing to revert. To "
                        "take back its creation, use the command that `topoctl history` prints");
   }
-  // Raising a sequence counter creates and deletes children, so it is done only for queues.
-  std::set<std::string> queues;
-  for (const auto& [relative, node] : wanted.nodes) {
-    if (relative.empty() || !has_sequential_name(path_below(top, relative))) continue;
-    queues.insert(relative_parent(relative));
-  }
-  for (auto& [relative, node] : wanted.nodes) {
-    if (!queues.contains(relative)) node.children_created = 0;
-  }
+  drop_unused_counters(wanted);
   return wanted;
 }
 

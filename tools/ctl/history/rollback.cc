@@ -66,7 +66,7 @@ std::vector<Rollback::Write> Rollback::writes() const {
   std::vector<Write> all;
   all.reserve(plan.steps.size());
   for (const ImportStep& step : plan.steps) all.push_back({name_of(step.kind), step.path});
-  for (const ImportCount& count : plan.counts) all.push_back({"count", count.path});
+  for (const CounterGoal& count : plan.counts) all.push_back({"count", count.path});
   for (const auto* paths : {&kinds.containers, &kinds.possible_containers}) {
     for (const std::string& path : *paths) all.push_back({"persist", path});
   }
@@ -106,10 +106,18 @@ std::string Rollback::fingerprint() const {
   return std::to_string(std::hash<std::string>()(text));
 }
 
-bool has_sequential_name(const std::string& path) {
-  constexpr size_t kSequenceDigits = 10;
-  const size_t digits = path.size() - path.find_last_not_of("0123456789") - 1;
-  return digits >= kSequenceDigits && name_in(parent_of(path)) != "tablets";
+void drop_unused_counters(Exported& wanted) {
+  std::set<std::string> queues;
+  for (const auto& [relative, node] : wanted.nodes) {
+    if (!relative.empty() && has_sequential_name(path_below(wanted.root, relative))) {
+      queues.insert(relative_parent(relative));
+    }
+  }
+  for (auto& [relative, node] : wanted.nodes) {
+    const bool is_unused =
+        node.is_container || path_below(wanted.root, relative).ends_with("/tablets");
+    if (is_unused && !queues.contains(relative)) node.children_created = 0;
+  }
 }
 
 Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& paths,
@@ -199,9 +207,9 @@ Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& 
         "reverted. " +
         again + " if that happens");
   }
-  const auto left = TRY(execute(znodes, rest, rollback.wanted, znodes.own_acls(), again));
-  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
-  return restore_kinds(context, znodes, rollback.kinds).map_error(with_advice);
+  const auto low = TRY(execute(context, znodes, rest, rollback.wanted, znodes.own_acls(), again));
+  TRY(restore_kinds(context, znodes, rollback.kinds).map_error(with_advice));
+  return refuse_low_counters(context, low);
 }
 
 }  // namespace topod::ctl

@@ -33,8 +33,9 @@ struct Rollback {
   [[nodiscard]] std::string fingerprint() const;
 };
 
-// The alias of a Vitess tablet, such as zone1-0000000100, only looks like a sequential name.
-[[nodiscard]] bool has_sequential_name(const std::string& path);
+// Removes the sequence counters that no client uses from what is restored: those of Vitess's
+// tablets, and of containers without a sequential child, which restart whenever they become empty.
+void drop_unused_counters(Exported& wanted);
 
 // Describes a lock that is held on one of these paths or above it, or by one of these ephemerals;
 // empty if there is none. A lock on an ancestor covers a path too, as that of a keyspace covers its

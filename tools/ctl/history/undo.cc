@@ -138,7 +138,7 @@ class UndoTargets::Planner {
     for (const auto& [path, target] : undo_.targets_) decide(path, target);
     TRY(add_parents());
     TRY(check_removals());
-    raise_counters();
+    drop_unused_counters(plan_.wanted);
     plan_.plan_steps(znodes_, /*remove=*/true);
     for (const ImportStep& step : plan_.plan.steps) TRY(refuse_exposure(step));
     return std::move(plan_);
@@ -169,6 +169,7 @@ class UndoTargets::Planner {
       requests.push_back(client::acls_request(path));
     }
     const auto replies = TRY(znodes_.call_all(std::move(requests)));
+    std::vector<CounterReading> counters;
     for (size_t i = 0; i < paths.size(); ++i) {
       const auto node = TRY(client::if_there(replies[2 * i].and_then(client::node)));
       const auto acls = TRY(client::if_there(replies[2 * i + 1].and_then(client::acls)));
@@ -176,9 +177,11 @@ class UndoTargets::Planner {
       present_[paths[i]] = {.data = node->data,
                             .acls = acls->acls,
                             .is_ephemeral = node->stat.ephemeral_owner != 0,
-                            .children_created = children_created(node->stat),
                             .stat = node->stat};
+      if (has_had_children(node->stat)) counters.push_back({paths[i], node->stat});
     }
+    TRY(read_counters(znodes_, counters));
+    for (const CounterReading& one : counters) present_[one.path].children_created = one.value;
     return {};
   }
 
@@ -220,6 +223,12 @@ class UndoTargets::Planner {
                                 !is_persistent(*newest);
     if (has_same_content(now, before) &&
         (!has_wrong_kind || (!before->data && !now->is_ephemeral))) {
+      // An interrupted undo may have created the znode without its sequence counter.
+      if (now != nullptr && after == nullptr && !now->is_ephemeral && !before->is_container &&
+          now->children_created < before->children_created) {
+        plan_.wanted.nodes[relative_of(path)] = plan_.there.nodes[relative_of(path)] = *now;
+        plan_.wanted.nodes[relative_of(path)].children_created = before->children_created;
+      }
       return;
     }
     if (path == state::kZookeeperPath || is_below(path, state::kZookeeperPath)) {
@@ -339,18 +348,6 @@ class UndoTargets::Planner {
                        (created == undo_.neighbours_.end()
                             ? ""
                             : ": " + change_text(created->second, undo_.request_)));
-  }
-
-  // Raising a sequence counter creates and deletes children, so it is done only for a queue that
-  // is created again.
-  void raise_counters() {
-    std::set<std::string> queues;
-    for (const auto& [relative, node] : plan_.wanted.nodes) {
-      if (has_sequential_name(relative)) queues.insert(relative_parent(relative));
-    }
-    for (auto& [relative, node] : plan_.wanted.nodes) {
-      if (!queues.contains(relative) || present(relative) != nullptr) node.children_created = 0;
-    }
   }
 
   const UndoTargets& undo_;

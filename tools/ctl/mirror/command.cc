@@ -12,6 +12,7 @@
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/mirror/cut_over.h"
 #include "tools/ctl/mirror/mirror.h"
 #include "tools/ctl/mirror/side.h"
 #include "tools/ctl/nodes/inheritance.h"
@@ -21,11 +22,10 @@ namespace topod::ctl {
 namespace {
 
 constexpr auto kIdleWait = std::chrono::milliseconds(50);
+constexpr auto kCutOverWait = std::chrono::milliseconds(2);
 // Shorter troubles of a connection are not worth a line.
 constexpr int64_t kTroubleMs = 3'000;
 constexpr double kSecond = 1'000;
-// Writers that only pause have not stopped.
-constexpr int64_t kQuietMs = 1'000;
 
 struct MirrorCommandOptions {
   std::string from;
@@ -40,7 +40,7 @@ struct MirrorCommandOptions {
 };
 
 void declare_mirror(CLI::App& app, MirrorCommandOptions& options) {
-  const char* place = "HOST:PORT,... or CONTEXT:, optionally followed by a path (default: /)";
+  const char* place = "HOST[:PORT],... or CONTEXT:, optionally followed by a path (default: /)";
   app.add_option("from", options.from, place)->type_name("FROM")->required();
   app.add_option("to", options.to, place)->type_name("TO")->required();
   takes_paths(
@@ -82,11 +82,20 @@ std::vector<std::string> roots_of(const MirrorCommandOptions& options) {
 }
 
 Result<void> must_be_two(MirrorSide& from, MirrorSide& to) {
-  const auto source = TRY(from.connected());
-  const auto target = TRY(to.connected());
+  const auto source = TRY(from.connect());
+  const auto target = TRY(to.connect());
   if (source != target) return {};
   return failure(ExitCode::kUsage, from.name() + " and " + to.name() +
                                        " are the same servers: use topoctl copy instead");
+}
+
+Result<void> must_be_client_data(const MirrorSide& side, const std::vector<std::string>& roots) {
+  for (const std::string& root : roots) {
+    if (!side.belongs_to_servers(side.path_of(root))) continue;
+    return failure(ExitCode::kUsage, side.name() + ": " + side.path_of(root) +
+                                         " belongs to the servers, and cannot be mirrored");
+  }
+  return {};
 }
 
 // Swapped arguments, or a source that was set up anew, would empty TO.
@@ -142,17 +151,16 @@ class MirrorRun {
   Result<int> follow();
 
  private:
-  enum class CutOver { kNotWanted, kWanted, kComparing, kLooking };
-
   [[nodiscard]] std::optional<int> take_signal();
   void want_cut_over();
   void trouble(const std::string& what);
   void no_trouble();
   void report();
   void report_comparison();
-  [[nodiscard]] Result<std::optional<int>> cut_over();
-  [[nodiscard]] int end_equal();
-  [[nodiscard]] Failure not_equal();
+  // Returns true once both sides are equal.
+  [[nodiscard]] Result<bool> advance_cut_over();
+  void report_equal(Zxid zxid);
+  void report_failed_attempt(const std::string& why);
 
   Context& context_;
   MirrorSide& from_;
@@ -161,11 +169,9 @@ class MirrorRun {
   const MirrorCommandOptions& options_;
   const HeldSignals signals_;
 
-  CutOver cut_over_ = CutOver::kNotWanted;
-  int64_t cut_over_until_ms_ = 0;
-  int64_t quiet_since_ms_ = 0;
-  int64_t seen_before_ = 0;
-  bool is_comparing_ = false;  // because somebody has asked
+  std::optional<CutOver> cut_over_;
+  bool wants_comparison_ = false;  // a comparison waits for the first copy
+  bool is_comparing_ = false;
   int64_t reported_ms_ = client::monotonic_ms();
   int64_t reported_written_ = 0;
   int64_t trouble_since_ms_ = 0;  // 0: there is none
@@ -173,17 +179,16 @@ class MirrorRun {
 };
 
 Result<void> MirrorRun::check() {
-  mirror_.begin();
   while (true) {
     if (const auto signal = take_signal()) {
       return failure(static_cast<ExitCode>(*signal), "interrupted before anything was written");
     }
     if (!TRY(mirror_.step())) break;
   }
-  if (mirror_.ledger().left() == 0 || options_.overwrite) return {};
+  if (mirror_.ledger().differences() == 0 || options_.overwrite) return {};
   mirror_.ledger().end_of_period();
   return failure(ExitCode::kConflict,
-                 std::to_string(mirror_.ledger().left()) + " znodes of " + to_.name() +
+                 std::to_string(mirror_.ledger().differences()) + " znodes of " + to_.name() +
                      " differ from the source; nothing was done. `topoctl diff` shows them. Use "
                      "--overwrite to replace them, also when you restart a mirror");
 }
@@ -209,13 +214,13 @@ Result<int> MirrorRun::follow() {
     }
     if (worked) {
       no_trouble();
-      if (!*worked) mirror_.wait(kIdleWait);
+      if (!*worked) mirror_.wait(cut_over_ ? kCutOverWait : kIdleWait);
     } else {
       trouble(worked.error().what);
       std::this_thread::sleep_for(kIdleWait);
     }
     if (is_comparing_ && !mirror_.is_comparing()) report_comparison();
-    if (const auto ended = TRY(cut_over())) return *ended;
+    if (TRY(advance_cut_over())) return kDone;
     const auto since_ms = static_cast<double>(client::monotonic_ms() - reported_ms_);
     if (since_ms >= options_.every_s * kSecond) report();
   }
@@ -224,12 +229,13 @@ Result<int> MirrorRun::follow() {
 // SIGUSR1 asks for a comparison, SIGUSR2 for the cut-over; others end us.
 std::optional<int> MirrorRun::take_signal() {
   const auto wish = signals_.wish();
-  if (wish == SIGUSR1) {
-    // Before the copy is complete there is nothing to compare.
-    is_comparing_ = mirror_.behind_ms().has_value();
-    if (is_comparing_) mirror_.compare();
+  wants_comparison_ = wants_comparison_ || wish == SIGUSR1;
+  if (wants_comparison_ && mirror_.behind_ms()) {
+    wants_comparison_ = false;
+    is_comparing_ = true;
+    mirror_.compare();
   }
-  if (wish == SIGUSR2 && cut_over_ == CutOver::kNotWanted) want_cut_over();
+  if (wish == SIGUSR2 && !cut_over_) want_cut_over();
   return signals_.exit_code();
 }
 
@@ -267,15 +273,16 @@ void MirrorRun::report() {
     json["changesPerSecond"] = static_cast<int64_t>(rate);
     json["waiting"] = mirror_.waiting();
     json["znodes"] = mirror_.ledger().znodes().size();
-    json["left"] = mirror_.ledger().left();
+    json["left"] = mirror_.ledger().differences();
     json["replaced"] = stats.replaced;
     out.print_json_line(json);
   } else {
     const std::string behind =
         behind_ms ? fmt::format("{:.2f} s behind", static_cast<double>(*behind_ms) / kSecond)
                   : "not complete yet";
-    const std::string left =
-        mirror_.ledger().left() == 0 ? "" : fmt::format(", {} differ", mirror_.ledger().left());
+    const std::string left = mirror_.ledger().differences() == 0
+                                 ? ""
+                                 : fmt::format(", {} differ", mirror_.ledger().differences());
     out.print_coloured_line(
         {fmt::format("{}  {}, {:.0f} changes/s, {} waiting, {} znodes", time, behind, rate,
                      mirror_.waiting(), mirror_.ledger().znodes().size()),
@@ -292,14 +299,14 @@ void MirrorRun::report_comparison() {
   json["time"] = time_text(wall_ms() / 1'000);
   json["compared"] = mirror_.ledger().znodes().size();
   json["differing"] = differing;
-  json["left"] = mirror_.ledger().left();
+  json["left"] = mirror_.ledger().differences();
   Output& out = context_.out();
   if (out.is_json()) {
     out.print_json_line(json);
   } else {
     out.print_line(fmt::format("compared {} znodes: {} differed, {} still do",
                                mirror_.ledger().znodes().size(), differing,
-                               mirror_.ledger().left()));
+                               mirror_.ledger().differences()));
   }
   out.flush();
 }
@@ -307,77 +314,52 @@ void MirrorRun::report_comparison() {
 // ---- cut-over ----------------------------------------------------------------------------------
 
 void MirrorRun::want_cut_over() {
-  cut_over_ = CutOver::kWanted;
-  cut_over_until_ms_ = client::monotonic_ms() + static_cast<int64_t>(options_.timeout_s * kSecond);
+  cut_over_.emplace(mirror_, from_, to_, static_cast<int64_t>(options_.timeout_s * kSecond));
 }
 
-// Everything is compared; then FROM is looked through once more. If nothing has changed there since
-// the comparison began, both are equal.
-Result<std::optional<int>> MirrorRun::cut_over() {
-  if (cut_over_ == CutOver::kNotWanted) return std::optional<int>();
-  if (mirror_.is_done() && trouble_since_ms_ == 0 && mirror_.behind_ms()) {
-    if (cut_over_ == CutOver::kWanted) {
-      seen_before_ = mirror_.ledger().stats().seen;
-      mirror_.compare();
-      quiet_since_ms_ = client::monotonic_ms();
-      cut_over_ = CutOver::kComparing;
-    } else if (cut_over_ == CutOver::kComparing) {
-      if (client::monotonic_ms() < quiet_since_ms_ + kQuietMs) return std::optional<int>();
-      const auto from = from_.connected();
-      if (from && (*from)->sync()) {
-        mirror_.look();
-        cut_over_ = CutOver::kLooking;
-      }
-    } else if (mirror_.ledger().stats().seen != seen_before_) {
-      cut_over_ = CutOver::kWanted;
-    } else {
-      if (mirror_.ledger().left() > 0) return tl::unexpected(not_equal());
-      return std::optional<int>(end_equal());
-    }
+Result<bool> MirrorRun::advance_cut_over() {
+  if (!cut_over_) return false;
+  const auto outcome = cut_over_->advance(trouble_since_ms_ == 0);
+  if (!outcome) {
+    if (options_.cut_over)
+      return failure(outcome.error().code, "not cut over: " + outcome.error().what);
+    cut_over_.reset();
+    report_failed_attempt(outcome.error().what);
+    return false;
   }
-  // A comparison of a large tree takes its time.
-  const bool is_promising = cut_over_ != CutOver::kWanted && trouble_since_ms_ == 0 &&
-                            mirror_.ledger().stats().seen == seen_before_;
-  if (is_promising || client::monotonic_ms() < cut_over_until_ms_) return std::optional<int>();
-  return tl::unexpected(not_equal());
+  const std::optional<Zxid>& zxid = *outcome;
+  if (!zxid) return false;
+  const MirrorLedger& ledger = mirror_.ledger();
+  if (ledger.differences() > 0) {
+    return failure(ExitCode::kFindings,
+                   fmt::format("not cut over: {} znodes differ, for example {}",
+                               ledger.differences(), ledger.first_difference()));
+  }
+  report_equal(*zxid);
+  return true;
 }
 
-int MirrorRun::end_equal() {
-  std::string zxid;
-  if (const auto from = from_.connected()) {
-    zxid = hex_number((*from)->client().last_zxid().value());
-  }
-  Json json;
-  json["equal"] = true;
-  json["znodes"] = mirror_.ledger().znodes().size();
-  json["zxid"] = zxid;
+void MirrorRun::report_failed_attempt(const std::string& why) {
+  context_.warn(fmt::format(
+      "not cut over: {}. The mirror keeps running; try again with `kill -USR2 {}`", why, getpid()));
+  if (context_.out().is_json()) context_.out().print_json_line({{"equal", false}, {"reason", why}});
+  context_.out().flush();
+}
+
+void MirrorRun::report_equal(Zxid zxid) {
+  const size_t znodes = mirror_.ledger().znodes().size();
+  const Omissions omissions = mirror_.omissions();
   Output& out = context_.out();
   if (out.is_json()) {
-    out.print_json_line(json);
-  } else {
-    out.print_line(fmt::format("{} equals {}: {} znodes, as of its zxid {}", to_.name(),
-                               from_.name(), mirror_.ledger().znodes().size(), zxid));
+    return out.print_json_line({{"equal", true},
+                                {"znodes", znodes},
+                                {"zxid", hex_number(zxid.value())},
+                                {"notCarriedOver", omissions.json()}});
   }
-  return kDone;
-}
-
-Failure MirrorRun::not_equal() {
-  const std::string begin = "not cut over: ";
-  if (mirror_.ledger().left() > 0) {
-    return {ExitCode::kFindings, begin + std::to_string(mirror_.ledger().left()) +
-                                     " znodes differ, for example " +
-                                     mirror_.ledger().stats().first_left};
-  }
-  if (trouble_since_ms_ != 0) {
-    return {ExitCode::kUnreachable,
-            begin + from_.name() + " or " + to_.name() + " could not be reached in time"};
-  }
-  if (mirror_.ledger().stats().seen != seen_before_) {
-    return {ExitCode::kFindings, begin + from_.name() +
-                                     " is still being written to, most recently " +
-                                     mirror_.ledger().stats().last_seen};
-  }
-  return {ExitCode::kFindings, begin + to_.name() + " did not catch up in time"};
+  out.print_line(fmt::format("{} equals {}: {} znodes, as of its zxid {}", to_.name(), from_.name(),
+                             znodes, hex_number(zxid.value())));
+  out.flush();
+  context_.warn(omissions.text());
 }
 
 Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
@@ -386,10 +368,12 @@ Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
   TRY(check_cell(context, from.source(), to.source()));
   TRY(must_be_two(from, to));
   const std::vector<std::string> roots = roots_of(options);
+  TRY(must_be_client_data(from, roots));
+  TRY(must_be_client_data(to, roots));
   if (options.overwrite) TRY(must_not_empty(from, to, roots));
   MirrorOptions settings{.roots = roots, .overwrite = options.overwrite, .polls = options.poll};
   if (options.look_every_s > 0) {
-    settings.look_every_ms = static_cast<int64_t>(options.look_every_s * kSecond);
+    settings.scan_every_ms = static_cast<int64_t>(options.look_every_s * kSecond);
   }
   Mirror mirror(context, from, to, std::move(settings));
   MirrorRun run(context, from, to, mirror, options);
@@ -404,20 +388,19 @@ std::vector<Command> mirror_commands() {
   return {
       {"mirror", group::kCopies,
        "copy a tree to other servers and keep it in sync, for a migration",
-       "Migrates from one ensemble to another while both run. To roll back, swap FROM and TO. "
-       "Each\n"
-       "side can be topod or ZooKeeper. The mirror survives server failures on either side, and\n"
-       "runs until it is stopped or cut over. As with `copy`, ephemeral znodes are skipped,\n"
-       "containers and TTL nodes become persistent, and sequence counters are carried over.\n\n"
-       "If TO already has different data below these paths, nothing is done without --overwrite. "
-       "A\n"
-       "change that another client makes in TO causes a warning; it is kept by default, and\n"
+       "Migrates from one ensemble to another while both run. Each side can be topod, ZooKeeper\n"
+       "or ClickHouse Keeper, in any form that --servers accepts. To roll back, swap FROM and TO.\n"
+       "The mirror survives server failures on either side. It carries over data, ACLs and\n"
+       "sequence counters. Ephemerals are skipped, and containers and TTL nodes become\n"
+       "persistent.\n\n"
+       "If TO already has different data below these paths, nothing is done without --overwrite.\n"
+       "A change that another client makes in TO causes a warning; it is kept by default, and\n"
        "reverted with --overwrite.\n\n"
-       "The mirror prints its PID at startup. SIGUSR1 compares both sides completely. SIGUSR2 "
-       "cuts\n"
-       "over: stop the writers of FROM first. The exit code is 0 only if both sides were equal "
-       "and\n"
-       "FROM received no writes in the meantime, and 7 if that did not happen within --timeout.",
+       "The mirror prints its PID at startup. SIGUSR1 compares both sides completely. SIGUSR2\n"
+       "cuts over: stop the writers of FROM first. The exit code is 0 if both sides are equal,\n"
+       "and 7 if a difference cannot be repaired. If clients still write after --timeout, or a\n"
+       "side is unreachable, the mirror keeps running, and SIGUSR2 can be repeated. With\n"
+       "--cut-over, it then exits with 7 or 3.",
        "topoctl mirror old1:2181,old2:2181 production: /vitess\n"
        "kill -USR2 PID    # once the writers have stopped\n"
        "topoctl mirror --overwrite --cut-over production: old1:2181,old2:2181 /vitess",

@@ -8,54 +8,80 @@ namespace {
 constexpr size_t kWarningsMax = 10;
 }  // namespace
 
-MirrorLedger::Known* MirrorLedger::find(const std::string& relative) {
-  const auto known = known_.find(relative);
-  return known == known_.end() ? nullptr : &known->second;
+MirrorLedger::Entry* MirrorLedger::find(const std::string& relative) {
+  const auto entry = entries_.find(relative);
+  return entry == entries_.end() ? nullptr : &entry->second;
 }
 
-MirrorLedger::Known& MirrorLedger::found(const std::string& relative) {
-  Known& known = known_[relative];
-  known.found_in = look_;
-  return known;
-}
-
-void MirrorLedger::need_look(Known& known) {
-  if (!std::exchange(known.must_look, true)) ++unlooked_;
-}
-
-void MirrorLedger::looked(Known& known) {
-  if (std::exchange(known.must_look, false)) --unlooked_;
-}
-
-void MirrorLedger::brought(Known& known) {
-  looked(known);
-  known.is_in_doubt = false;
-  if (std::exchange(known.state, State::kBrought) == State::kLeft) --left_;
-}
-
-void MirrorLedger::leave(const std::string& relative, const std::string& why) {
-  Known& known = found(relative);
-  looked(known);
-  if (std::exchange(known.state, State::kLeft) == State::kLeft) return;
-  if (++left_ == 1) stats_.first_left = why;
-  warn(why);
+MirrorLedger::Entry& MirrorLedger::add(const std::string& relative) {
+  Entry& entry = entries_[relative];
+  entry.from_scan = entry.to_scan = scan_;
+  return entry;
 }
 
 void MirrorLedger::forget(const std::string& relative) {
-  const auto known = known_.find(relative);
-  if (known == known_.end()) return;
-  brought(known->second);
-  known_.erase(known);
+  mark_equal(relative);
+  low_counters_.erase(relative);
+  entries_.erase(relative);
 }
 
-void MirrorLedger::again(const std::string& relative) {
+void MirrorLedger::need_comparison(Entry& entry) {
+  if (!entry.needs_comparison) ++uncompared_;
+  entry.needs_comparison = true;
+}
+
+void MirrorLedger::set_state(const std::string& relative, State state) {
+  Entry& entry = add(relative);
+  if (entry.needs_comparison) --uncompared_;
+  entry.needs_comparison = false;
+  entry.state = state;
+}
+
+void MirrorLedger::mark_equal(const std::string& relative) {
+  set_state(relative, State::kEqual);
+  different_.erase(relative);
+}
+
+void MirrorLedger::mark_different(const std::string& relative, const std::string& why) {
+  set_state(relative, State::kDifferent);
+  if (different_.insert_or_assign(relative, why).second) warn(why);
+}
+
+void MirrorLedger::mark_counter(const std::string& relative, const std::string& why) {
+  if (why.empty()) {
+    low_counters_.erase(relative);
+  } else if (low_counters_.insert_or_assign(relative, why).second) {
+    warn(why);
+  }
+}
+
+const std::string& MirrorLedger::first_difference() const {
+  return (different_.empty() ? low_counters_ : different_).begin()->second;
+}
+
+void MirrorLedger::queue_comparison(const std::string& relative) {
+  need_comparison(add(relative));
   waiting_.insert(relative);
+}
+
+void MirrorLedger::retry(const std::string& relative) {
+  queue_comparison(relative);
   is_round_complete_ = false;
 }
 
-void MirrorLedger::count(const std::string& relative) {
-  if (uncounted_.empty()) uncounted_since_ms_ = client::monotonic_ms();
-  uncounted_.insert(relative);
+void MirrorLedger::queue_counter(const std::string& relative) {
+  Entry* const entry = find(relative);
+  if (entry == nullptr) return;
+  entry->has_had_children = true;
+  waiting_counters_.insert(relative);
+}
+
+void MirrorLedger::queue_low_counters() {
+  for (const auto& [relative, why] : low_counters_) waiting_counters_.insert(relative);
+}
+
+void MirrorLedger::note_client_write(const std::string& side, std::string path) {
+  last_client_write_ = {client::monotonic_ms(), side, std::move(path)};
 }
 
 void MirrorLedger::warn(const std::string& what) {

@@ -1,5 +1,5 @@
-// What a mirror knows of each znode, and what it still has to do. Grows with the number of znodes,
-// not with time. One thread. Paths are relative, see side.h.
+// What a mirror knows about each znode, and the work that remains. The ledger grows with the number
+// of znodes, and not with time. Its paths are relative (see side.h). It is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -15,84 +15,115 @@ namespace topod::ctl {
 class MirrorLedger {
  public:
   enum class State : uint8_t {
-    kBrought,
-    kLeft,       // it could not be, and counts as a difference
-    kEphemeral,  // in TO, of some session
+    kEqual,
+    kDifferent,  // the znode could not be made equal
+    kEphemeral,  // only the target has the znode, and it belongs to a session
   };
-  struct Known {
-    int64_t from_mzxid = 0;  // as it was when it was brought
-    int64_t to_czxid = 0;    // as we have left it; 0: it was not there
-    size_t doubt = 0;        // hash of the data that a write without an answer may have left
-    int32_t from_aversion = -1;
-    int32_t from_cversion = -1;
+  struct Entry {
+    // These fields are from the last read of the source's content.
+    int64_t from_mzxid = 0;
+    int32_t from_version = 0;
+    int32_t from_aversion = 0;
+    // These fields are from the last listing of the source's children.
+    int64_t from_pzxid = 0;
+    int32_t from_created = 0;
+    // These fields describe the znode as the mirror left it in the target. The czxid is 0 if it
+    // was not there.
     int32_t to_version = -1;
+    int64_t to_czxid = 0;
     int32_t to_aversion = -1;
-    uint32_t found_in = 0;  // number of the last look that found it in FROM
-    State state = State::kBrought;
-    bool must_look = false;  // TO may have something else
-    bool is_in_doubt = false;
-    bool is_low = false;  // its count could not be raised
-    bool is_low_told = false;
+    // These are the numbers of the last scans that found the znode.
+    uint32_t from_scan = 0;
+    uint32_t to_scan = 0;
+    State state = State::kEqual;
+    bool is_in_source : 1 = false;
+    bool has_had_children : 1 = false;
+    bool has_short_data : 1 = false;
+    // The target's content must be read and compared.
+    bool needs_comparison : 1 = false;
+    // A write that was not read back may have left data with `written_hash` in the target.
+    bool is_in_doubt : 1 = false;
+    size_t written_hash = 0;
+    // The sequence counter in the target has at least this value.
+    int64_t counter = 0;
+
+    [[nodiscard]] bool is_settled() const { return state == State::kEqual && !needs_comparison; }
+    [[nodiscard]] bool matches_source(const Stat& stat) const {
+      return is_in_source && stat.mzxid == from_mzxid && stat.aversion == from_aversion;
+    }
+    [[nodiscard]] bool matches_target(const Stat& stat) const {
+      return stat.czxid == to_czxid && stat.version == to_version && stat.aversion == to_aversion;
+    }
   };
   struct Stats {
-    int64_t written = 0;     // changes brought to TO
-    int64_t seen = 0;        // changes found in FROM
-    int64_t differing = 0;   // found since the last comparison began, though nothing had changed
-    int64_t replaced = 0;    // changes by somebody else that were overwritten
-    std::string last_seen;   // path of the last change in FROM
-    std::string first_left;  // path and reason of the first that could not be brought
+    int64_t written = 0;    // writes to the target
+    int64_t differing = 0;  // unexpected differences since the last full comparison began
+    int64_t replaced = 0;   // changes of other clients that were overwritten
+  };
+  // A change on either side which shows that a client still writes there.
+  struct ClientWrite {
+    int64_t noticed_ms = 0;
+    std::string side;
+    std::string path;
   };
 
-  explicit MirrorLedger(Context& context) : context_(context) {}
+  explicit MirrorLedger(const Context& context) : context_(context) {}
 
-  // ---- what is known -------------------------------------------------------------------------
-  [[nodiscard]] std::map<std::string, Known>& znodes() { return known_; }
-  // Null: nothing.
-  [[nodiscard]] Known* find(const std::string& relative);
-  // As found by the look that is under way, or the last one.
-  [[nodiscard]] Known& found(const std::string& relative);
-  void begin_look() { ++look_; }
-  [[nodiscard]] uint32_t look() const { return look_; }
-
-  void need_look(Known& known);
-  void brought(Known& known);
-  void leave(const std::string& relative, const std::string& why);
+  [[nodiscard]] std::map<std::string, Entry>& znodes() { return entries_; }
+  // Returns null for an unknown znode.
+  [[nodiscard]] Entry* find(const std::string& relative);
+  // Adds the entry if necessary. The current scans count the znode as found.
+  [[nodiscard]] Entry& add(const std::string& relative);
   void forget(const std::string& relative);
-  // Those that must be looked at in TO, and those that could not be brought.
-  [[nodiscard]] size_t unlooked() const { return unlooked_; }
-  [[nodiscard]] size_t left() const { return left_; }
+  // Returns the number of a new scan. Earlier scans have lower numbers.
+  [[nodiscard]] uint32_t begin_scan() { return ++scan_; }
 
-  // ---- what is to be done --------------------------------------------------------------------
-  // Changed, or perhaps.
+  void need_comparison(Entry& entry);
+  [[nodiscard]] size_t uncompared() const { return uncompared_; }
+  void mark_equal(const std::string& relative);
+  void mark_different(const std::string& relative, const std::string& why);
+  // An empty `why` says that the sequence counter is high enough.
+  void mark_counter(const std::string& relative, const std::string& why);
+  // Returns the number of different znodes and low counters.
+  [[nodiscard]] size_t differences() const { return different_.size() + low_counters_.size(); }
+  // There must be a difference.
+  [[nodiscard]] const std::string& first_difference() const;
+
+  // These znodes may have changed, and are read in the next round.
   [[nodiscard]] std::set<std::string>& waiting() { return waiting_; }
-  // It could not be done in this round, which leaves TO incomplete.
-  void again(const std::string& relative);
+  // Queues a znode for which both sides must be read.
+  void queue_comparison(const std::string& relative);
+  // Moves a znode to the next round, which makes the current round incomplete.
+  void retry(const std::string& relative);
   void begin_round() { is_round_complete_ = true; }
   [[nodiscard]] bool is_round_complete() const { return is_round_complete_; }
-  // Whose numbers of sequential names may be behind, and since when there are any.
-  [[nodiscard]] std::set<std::string>& uncounted() { return uncounted_; }
-  [[nodiscard]] int64_t uncounted_since_ms() const { return uncounted_since_ms_; }
-  void count(const std::string& relative);
+  // The sequence counters of these znodes may be behind.
+  [[nodiscard]] std::set<std::string>& waiting_counters() { return waiting_counters_; }
+  // Queues the counter of a known znode that has had a child.
+  void queue_counter(const std::string& relative);
+  void queue_low_counters();
 
-  // ---- what is told --------------------------------------------------------------------------
   [[nodiscard]] Stats& stats() { return stats_; }
-  // Some of each period.
+  void note_client_write(const std::string& side, std::string path);
+  [[nodiscard]] const ClientWrite& last_client_write() const { return last_client_write_; }
+  // Only the first warnings of each period are printed.
   void warn(const std::string& what);
   void end_of_period();
 
  private:
-  void looked(Known& known);
+  void set_state(const std::string& relative, State state);
 
-  Context& context_;
-  std::map<std::string, Known> known_;
-  size_t unlooked_ = 0;
-  size_t left_ = 0;
-  uint32_t look_ = 0;
+  const Context& context_;
+  std::map<std::string, Entry> entries_;
+  std::map<std::string, std::string> different_;     // reasons by path
+  std::map<std::string, std::string> low_counters_;  // reasons by path
+  size_t uncompared_ = 0;
+  uint32_t scan_ = 0;
   std::set<std::string> waiting_;
   bool is_round_complete_ = true;
-  std::set<std::string> uncounted_;
-  int64_t uncounted_since_ms_ = 0;
+  std::set<std::string> waiting_counters_;
   Stats stats_;
+  ClientWrite last_client_write_;
   size_t warnings_ = 0;  // in this period
 };
 

@@ -1,7 +1,9 @@
 ctl_sources += files(
-  'counts.cc',
+  'counters.cc',
+  'cut_over.cc',
   'ledger.cc',
   'mirror.cc',
+  'scan.cc',
   'side.cc',
   'writer.cc',
 )

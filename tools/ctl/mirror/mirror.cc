@@ -5,44 +5,20 @@
 #include <utility>
 
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/nodes/keeper.h"
 
 namespace topod::ctl {
 
 namespace {
 
-constexpr int64_t kLookEveryMs = 60'000;
+constexpr int64_t kScanEveryMs = 60'000;
 constexpr int64_t kPollEveryMs = 5'000;
-// A look takes at most this part of the time.
-constexpr int64_t kLookShare = 10;
-constexpr size_t kLookedAtOnce = 500;
-// Beyond so many events a look finds the changes as well, with less memory.
-constexpr size_t kHeardMax = 1'000'000;
-// Numbers of sequential names are compared when nothing else waits, and after this time anyway.
-constexpr int64_t kCountDelayMs = 5'000;
-
-// The next of what is left to be looked at, but for those left out; in their place, what stands
-// below them is left.
-Result<std::vector<std::pair<std::string, Stat>>> look_at_some(MirrorSide& side,
-                                                               std::vector<std::string>& left) {
-  const auto first = left.end() - static_cast<ptrdiff_t>(std::min(left.size(), kLookedAtOnce));
-  const std::vector<std::string> some(first, left.end());
-  const auto found = TRY(side.children(some));
-  left.erase(first, left.end());
-  std::vector<std::pair<std::string, Stat>> seen;
-  for (size_t i = 0; i < some.size(); ++i) {
-    if (!found[i] || is_left_out(found[i]->stat)) continue;
-    seen.emplace_back(some[i], found[i]->stat);
-    for (const std::string& name : found[i]->names) {
-      std::string child = some[i] + "/" + name;
-      if (side.relative_of(side.path_of(child))) left.push_back(std::move(child));
-    }
-  }
-  return seen;
-}
+// The pause after a scan is at least so many times as long as the scan.
+constexpr int64_t kScanPauseFactor = 10;
+// Beyond so many queued events, a scan finds the changes with less memory.
+constexpr size_t kQueuedEventsMax = 500'000;
 
 }  // namespace
-
-// ---- what is to be done ------------------------------------------------------------------------
 
 Mirror::Mirror(Context& context, MirrorSide& from, MirrorSide& to, MirrorOptions options)
     : context_(context),
@@ -51,94 +27,90 @@ Mirror::Mirror(Context& context, MirrorSide& from, MirrorSide& to, MirrorOptions
       options_(std::move(options)),
       ledger_(context),
       writer_(from, to, ledger_, options_.roots, options_.overwrite),
-      counts_(from, to, ledger_, [this] {
-        // Of every child that is counted there an event has come before that answer.
-        if (const auto znodes = from_.connected()) hear(**znodes);
-        return !is_watching_ || ledger_.waiting().empty() || is_count_overdue();
-      }) {}
-
-void Mirror::look() {
-  left_in_from_ = options_.roots;
-  ledger_.begin_look();
-  look_began_ms_ = client::monotonic_ms();
+      scan_(from, to, ledger_, options_.roots),
+      counters_(context, from, to, ledger_) {
+  scan_.begin_target();
 }
 
-void Mirror::compare() {
-  ledger_.stats().differing = 0;
-  for (auto& [relative, known] : ledger_.znodes()) {
-    ledger_.need_look(known);
-    ledger_.waiting().insert(relative);
-  }
-  left_in_to_ = options_.roots;
-  look();
+void Mirror::follow() {
+  is_following_ = true;
+  writer_.allow_writes();
 }
-
-bool Mirror::is_done() { return !is_looking() && waiting() == 0 && ledger_.uncounted().empty(); }
 
 Result<bool> Mirror::step() {
+  const int64_t now_ms = client::monotonic_ms();
   if (is_following_) TRY(follow_events());
-  TRY(to_.connected());
-  if (round_.empty() && !ledger_.waiting().empty()) {
-    round_.swap(ledger_.waiting());
-    round_heard_ms_ = heard_until_ms();
-    ledger_.begin_round();
-  }
-  is_looks_turn_ = !is_looks_turn_;
-  Result<void> done;
-  if (is_looking() && (is_looks_turn_ || round_.empty())) {
-    done = left_in_to_.empty() ? look_at_from() : look_at_to();
-  } else if (may_count()) {
-    done = counts_.raise(is_watching_);
-  } else if (!round_.empty()) {
-    done = writer_.bring_some(round_);
-    if (done) heard_ = 0;
-    const bool is_complete = round_.empty() && ledger_.is_round_complete();
-    if (is_complete && round_heard_ms_) complete_ms_ = *round_heard_ms_;
-  } else {
-    if (const auto until = heard_until_ms()) complete_ms_ = *until;
-    return false;
-  }
-  if (!done) return tl::unexpected(done.error());
-  return true;
+  TRY(to_.connect());
+  if (round_.empty()) begin_round(now_ms);
+  const bool has_work = !round_.empty() || scan_.is_running();
+  if (!round_.empty()) TRY(writer_.copy_some(round_));
+  events_ = 0;
+  if (round_.empty() && ledger_.is_round_complete()) done_ = after_round_;
+  if (scan_.is_running()) TRY(continue_scan());
+  if (done_.complete_ms == 0 || scan_.is_running()) return has_work;
+  const auto polled_ms = is_watching_ ? std::nullopt : std::optional(scanned_ms_);
+  const bool has_counted = TRY(counters_.step(done_.complete_ms, polled_ms));
+  return has_work || has_counted;
 }
 
-std::optional<int64_t> Mirror::heard_until_ms() const {
-  if (has_gap_ || !is_following_) return std::nullopt;
-  return is_watching_ ? client::monotonic_ms() : looked_until_ms_;
+void Mirror::begin_round(int64_t now_ms) {
+  round_.swap(ledger_.waiting());
+  ledger_.begin_round();
+  if (has_gap_) return;
+  after_round_.complete_ms = is_watching_ ? now_ms : scanned_ms_;
+  if (!scan_.is_running()) after_round_.drained_ms = now_ms;
 }
 
 std::optional<int64_t> Mirror::behind_ms() const {
-  if (complete_ms_ == 0) return std::nullopt;
-  return client::monotonic_ms() - complete_ms_;
+  if (counters_.finished_ms() == 0) return std::nullopt;
+  return client::monotonic_ms() - done_.complete_ms;
 }
 
-// ---- what FROM says ----------------------------------------------------------------------------
+Omissions Mirror::omissions() {
+  Omissions omissions{.ephemerals = scan_.ephemerals(), .loses_null = to_.is_keeper()};
+  for (const auto& [relative, entry] : ledger_.znodes()) {
+    if (entry.is_in_source && entry.from_version != entry.to_version) ++omissions.versions;
+  }
+  return omissions;
+}
+
+// ---- events ------------------------------------------------------------------------------------
 
 Result<void> Mirror::follow_events() {
-  const auto from = TRY(from_.connected());
-  if (from_.sessions() != session_) TRY(begin_session(*from));
-  if (from_.was_interrupted()) {
-    has_gap_ = true;
-    look();
+  Znodes* const source = TRY(from_.connect());
+  if (from_.sessions() != session_) TRY(begin_session(*source));
+  if (from_.was_interrupted()) scan_after_gap();
+  // An interruption is reported only once it is over.
+  TRY(from_.connected());
+  while (const auto news = source->client().next_news(std::chrono::milliseconds(0))) take(*news);
+  // While the target is unreachable, names that come and go would fill the memory.
+  if (events_ > kQueuedEventsMax) {
+    events_ = 0;
+    ledger_.waiting().clear();
+    after_round_ = done_;
+    scan_after_gap();
   }
-  hear(*from);
-  if (!is_looking() && client::monotonic_ms() >= next_look_ms_) look();
+  if (!scan_.is_running() && client::monotonic_ms() >= next_scan_ms_) scan_source();
   return {};
 }
 
 Result<void> Mirror::begin_session(Znodes& znodes) {
   has_gap_ = true;
-  if (auto synced = znodes.sync(); !synced) return tl::unexpected(from_.named(synced.error()));
-  TRY(must_not_have_lost_data(znodes));
-  TRY(add_watches(znodes));
+  const Zxid zxid = TRY(from_.sync());
+  TRY(must_not_have_lost_data(zxid.value()));
+  is_watching_ = false;
+  if (!options_.polls) is_watching_ = TRY(from_.named(add_watches(znodes)));
+  if (!options_.polls && !is_watching_ && session_ == 0) {
+    context_.warn(from_.name() + " has no recursive watches: scanning everything every " +
+                  std::to_string(options_.scan_every_ms.value_or(kPollEveryMs) / 1'000) + " s");
+  }
   session_ = from_.sessions();
-  look();
+  scan_after_gap();
   return {};
 }
 
-// A server that was set up anew would have us empty TO as well.
-Result<void> Mirror::must_not_have_lost_data(Znodes& znodes) {
-  const int64_t zxid = znodes.client().last_zxid().value();
+// A source that was set up anew would otherwise empty the target.
+Result<void> Mirror::must_not_have_lost_data(int64_t zxid) {
   const std::string kept = "; nothing was removed from " + to_.name();
   if (zxid < writer_.newest_zxid()) {
     return failure(ExitCode::kFailed,
@@ -166,22 +138,15 @@ Result<void> Mirror::must_not_have_lost_data(Znodes& znodes) {
   return {};
 }
 
-Result<void> Mirror::add_watches(Znodes& znodes) {
-  is_watching_ = false;
-  if (options_.polls) return {};
+// Returns false if the server has no recursive watches.
+Result<bool> Mirror::add_watches(Znodes& znodes) {
+  if (!TRY(may_send(znodes, KeeperFeature::kPersistentWatches))) return false;
   for (const std::string& root : options_.roots) {
     const auto added = znodes.client().add_watch(from_.path_of(root), true);
-    if (!added && added.error().is(ErrorCode::kUnimplemented)) {
-      if (session_ == 0) {
-        context_.warn(from_.name() + " has no recursive watches: scanning everything every " +
-                      std::to_string(options_.look_every_ms.value_or(kPollEveryMs) / 1'000) + " s");
-      }
-      return {};
-    }
-    if (!added) return tl::unexpected(from_.named(added.error()));
+    if (!added && added.error().is(ErrorCode::kUnimplemented)) return false;
+    TRY(added);
   }
-  is_watching_ = true;
-  return {};
+  return true;
 }
 
 void Mirror::wait(std::chrono::milliseconds time) {
@@ -193,82 +158,48 @@ void Mirror::wait(std::chrono::milliseconds time) {
 void Mirror::take(const client::WatchNews& news) {
   const auto relative = from_.relative_of(news.path);
   if (!relative) return;
-  ++heard_;
-  change_seen(*relative);
+  ++events_;
+  ledger_.waiting().insert(*relative);
+  if (news.type != EventType::kNodeCreated || relative->empty()) return;
+  ledger_.queue_counter(relative_parent(*relative));
+  // Even an ephemeral znode takes a sequence number, which the target would hand out again.
+  if (has_sequential_name(news.path)) ledger_.note_client_write(from_.name(), news.path);
 }
 
-void Mirror::hear(Znodes& znodes) {
-  while (const auto news = znodes.client().next_news(std::chrono::milliseconds(0))) take(*news);
-  // TO takes nothing, and names that come and go would fill the memory.
-  if (heard_ <= kHeardMax) return;
-  heard_ = 0;
-  ledger_.waiting().clear();
+// ---- scans -------------------------------------------------------------------------------------
+
+void Mirror::scan_source() {
+  scan_.begin_source(is_watching_ && !has_gap_);
+  scan_began_ms_ = client::monotonic_ms();
+}
+
+void Mirror::scan_after_gap() {
   has_gap_ = true;
-  look();
+  scan_source();
 }
 
-void Mirror::change_seen(const std::string& relative) {
-  ++ledger_.stats().seen;
-  ledger_.stats().last_seen = from_.path_of(relative);
-  ledger_.waiting().insert(relative);
+void Mirror::scan_both() {
+  scan_source();
+  scan_.begin_target();
 }
 
-// ---- looking through ---------------------------------------------------------------------------
-
-Result<void> Mirror::look_at_from() {
-  const auto seen = TRY(look_at_some(from_, left_in_from_));
-  for (const auto& [relative, stat] : seen) {
-    Known* known = ledger_.find(relative);
-    if (known == nullptr) {
-      change_seen(relative);
-      continue;
-    }
-    known->found_in = ledger_.look();
-    if (known->state != MirrorLedger::State::kBrought || known->must_look) {
-      ledger_.waiting().insert(relative);  // perhaps it can be brought now
-    } else if (known->from_mzxid != stat.mzxid || known->from_aversion != stat.aversion) {
-      change_seen(relative);
-    }
-    if (std::exchange(known->from_cversion, stat.cversion) != stat.cversion) {
-      ledger_.count(relative);
-    }
-  }
-  if (left_in_from_.empty()) end_look();
-  return {};
+void Mirror::compare() {
+  ledger_.stats().differing = 0;
+  for (const auto& [relative, entry] : ledger_.znodes()) ledger_.queue_comparison(relative);
+  scan_both();
 }
 
-void Mirror::end_look() {
-  for (const auto& [relative, known] : ledger_.znodes()) {
-    if (known.found_in != ledger_.look()) ledger_.waiting().insert(relative);
-  }
+Result<void> Mirror::continue_scan() {
+  const bool was_in_source = scan_.is_in_source();
+  auto done = scan_.step();
+  if (!was_in_source || scan_.is_in_source()) return done;
   has_gap_ = false;
-  looked_until_ms_ = look_began_ms_;
+  scanned_ms_ = scan_began_ms_;
   const int64_t now_ms = client::monotonic_ms();
-  const int64_t usual = is_watching_ ? kLookEveryMs : kPollEveryMs;
-  next_look_ms_ = std::max(look_began_ms_ + options_.look_every_ms.value_or(usual),
-                           now_ms + (now_ms - look_began_ms_) * kLookShare);
-}
-
-Result<void> Mirror::look_at_to() {
-  const auto seen = TRY(look_at_some(to_, left_in_to_));
-  for (const auto& [relative, stat] : seen) {
-    if (ledger_.find(relative) != nullptr) continue;
-    ledger_.need_look(ledger_.found(relative));
-    ledger_.waiting().insert(relative);
-  }
-  return {};
-}
-
-// ---- numbers of sequential names ---------------------------------------------------------------
-
-// A child that is still to be created in TO counts there as well.
-bool Mirror::may_count() {
-  if (ledger_.uncounted().empty() || has_gap_ || is_looking()) return false;
-  return round_.empty() || is_count_overdue();
-}
-
-bool Mirror::is_count_overdue() const {
-  return client::monotonic_ms() > ledger_.uncounted_since_ms() + kCountDelayMs;
+  const int64_t usual = is_watching_ ? kScanEveryMs : kPollEveryMs;
+  next_scan_ms_ = std::max(scan_began_ms_ + options_.scan_every_ms.value_or(usual),
+                           now_ms + (now_ms - scan_began_ms_) * kScanPauseFactor);
+  return done;
 }
 
 }  // namespace topod::ctl

@@ -1,11 +1,8 @@
-// Keeps a tree in one ensemble (TO) equal to that in another one (FROM), whatever happens to both.
+// Keeps a tree in the target ensemble equal to a tree in the source, through failures of both.
 //
-// It works by state, not by history: a watch event only says which znode to read again. What it
-// holds then is written to TO, so nothing is lost if events, sessions or answers are.
-//
-// Events tell nothing of changed access control lists; those are found by looking through all Stats
-// now and then, which also finds what was missed between two connections, and everything where the
-// server has no recursive watches. One thread. Paths are relative, see side.h.
+// The mirror copies state, not history: an event or a scan only says which znode to read again, so
+// lost events, sessions and replies lose nothing. It works in *rounds*, each of which copies the
+// znodes that were queued when it began. Times are monotonic. The class is not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -17,65 +14,67 @@
 
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/mirror/counts.h"
+#include "tools/ctl/mirror/counters.h"
 #include "tools/ctl/mirror/ledger.h"
+#include "tools/ctl/mirror/scan.h"
 #include "tools/ctl/mirror/side.h"
 #include "tools/ctl/mirror/writer.h"
+#include "tools/ctl/transfer/omissions.h"
 
 namespace topod::ctl {
 
 struct MirrorOptions {
-  std::vector<std::string> roots;  // relative
-  bool overwrite = false;          // what somebody else has written to TO
-  std::optional<int64_t> look_every_ms = {};
-  bool polls = false;  // no watches, even if the server has them
+  std::vector<std::string> roots;  // relative paths, see side.h
+  bool overwrite = false;          // replaces what other clients wrote to the target
+  std::optional<int64_t> scan_every_ms = {};
+  bool polls = false;  // sets no watches, even if the server has them
 };
 
 class Mirror {
  public:
+  // The mirror first compares only what the target already has.
   Mirror(Context& context, MirrorSide& from, MirrorSide& to, MirrorOptions options);
+  // Starts copying the source and following its changes.
+  void follow();
 
-  // Finds out what TO has already, and compares it. Until `follow` nothing is created there.
-  void begin() { left_in_to_ = options_.roots; }
-  void follow() { is_following_ = true; }
-
-  // Does the next part of the work; false: there is none at the moment. kUnreachable: to be tried
-  // again; nothing is lost.
+  // Does the next part of the work, and returns false if there is none now. The call can be
+  // repeated after kUnreachable.
   [[nodiscard]] Result<bool> step();
-  // Returns when FROM tells of a change, or after this time.
+  // Returns after the next event from the source, or after this time.
   void wait(std::chrono::milliseconds time);
 
-  // Reads everything on both sides again, while it goes on.
+  // Starts comparing the Stats of both sides with the ledger.
+  void scan_both();
+  // Starts comparing the content of all znodes on both sides.
   void compare();
-  [[nodiscard]] bool is_comparing() const { return is_looking() || ledger_.unlooked() > 0; }
-  // Reads the Stats of all of FROM.
-  void look();
-  [[nodiscard]] bool is_looking() const { return !left_in_from_.empty() || !left_in_to_.empty(); }
-  // Nothing waits to be read or written.
-  [[nodiscard]] bool is_done();
+  [[nodiscard]] bool is_comparing() const { return scan_.is_running() || ledger_.uncompared() > 0; }
 
-  [[nodiscard]] MirrorLedger& ledger() { return ledger_; }
-  [[nodiscard]] size_t waiting() { return ledger_.waiting().size() + round_.size(); }
-  // TO has everything that FROM had so long ago; nothing: it is not complete yet.
+  // All events that arrived and all scans that began before this time have been dealt with.
+  [[nodiscard]] int64_t drained_ms() const { return done_.drained_ms; }
+  // Whether events may have been lost since the last complete scan began.
+  [[nodiscard]] bool has_gap() const { return has_gap_; }
+  // Returns the lag, or nothing until the first copy and its sequence counters are complete.
   [[nodiscard]] std::optional<int64_t> behind_ms() const;
+  [[nodiscard]] size_t waiting() { return ledger_.waiting().size() + round_.size(); }
+  [[nodiscard]] MirrorLedger& ledger() { return ledger_; }
+  [[nodiscard]] MirrorCounters& counters() { return counters_; }
+  [[nodiscard]] Omissions omissions();
 
  private:
-  using Known = MirrorLedger::Known;
+  struct Progress {
+    int64_t complete_ms = 0;  // the target has all changes from before this time, except for ACLs
+    int64_t drained_ms = 0;
+  };
 
   [[nodiscard]] Result<void> follow_events();
   [[nodiscard]] Result<void> begin_session(Znodes& znodes);
-  [[nodiscard]] Result<void> must_not_have_lost_data(Znodes& znodes);
-  [[nodiscard]] Result<void> add_watches(Znodes& znodes);
-  void hear(Znodes& znodes);
+  [[nodiscard]] Result<void> must_not_have_lost_data(int64_t zxid);
+  [[nodiscard]] Result<bool> add_watches(Znodes& znodes);
   void take(const client::WatchNews& news);
-  void change_seen(const std::string& relative);
-  [[nodiscard]] Result<void> look_at_from();
-  [[nodiscard]] Result<void> look_at_to();
-  void end_look();
-  [[nodiscard]] bool may_count();
-  [[nodiscard]] bool is_count_overdue() const;
-  // Until then everything that happened in FROM has been heard of.
-  [[nodiscard]] std::optional<int64_t> heard_until_ms() const;
+  void begin_round(int64_t now_ms);
+  void scan_source();
+  void scan_after_gap();
+  [[nodiscard]] Result<void> continue_scan();
 
   Context& context_;
   MirrorSide& from_;
@@ -83,23 +82,21 @@ class Mirror {
   const MirrorOptions options_;
   MirrorLedger ledger_;
   MirrorWriter writer_;
-  MirrorCounts counts_;
+  MirrorScan scan_;
+  MirrorCounters counters_;
   bool is_following_ = false;
   bool is_watching_ = false;
-  int session_ = 0;   // of FROM, for which there are watches
-  size_t heard_ = 0;  // events since something was brought
+  bool has_gap_ = true;
+  int session_ = 0;    // the source's session that has the watches
+  size_t events_ = 0;  // since the last batch was copied
 
-  std::set<std::string> round_;  // what waited when the round began, less what is done
-  std::optional<int64_t> round_heard_ms_;
-  int64_t complete_ms_ = 0;  // TO has everything up to then
+  std::set<std::string> round_;  // the rest of the current round
+  Progress after_round_;
+  Progress done_;
 
-  std::vector<std::string> left_in_from_;  // still to be looked at
-  std::vector<std::string> left_in_to_;
-  bool is_looks_turn_ = false;
-  int64_t look_began_ms_ = 0;
-  int64_t next_look_ms_ = 0;
-  int64_t looked_until_ms_ = 0;  // when the last one that is over began
-  bool has_gap_ = true;          // some changes may not have been heard of
+  int64_t scan_began_ms_ = 0;
+  int64_t scanned_ms_ = 0;  // the start of the last complete scan of the source
+  int64_t next_scan_ms_ = 0;
 };
 
 }  // namespace topod::ctl

@@ -1,26 +1,28 @@
 #include "tools/ctl/mirror/side.h"
 
+#include <filesystem>
 #include <utility>
 
+#include "server/state/path.h"
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/nodes/keeper.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 
-namespace {
-
-constexpr std::string_view kServersOwn = "/zookeeper";
-
-}  // namespace
-
 Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) {
+  if (word.starts_with("file:") || word.starts_with('.')) {
+    return failure(ExitCode::kUsage,
+                   "'" + word +
+                       "' names no servers: expected HOST[:PORT],... or a context with a colon "
+                       "(production:), optionally followed by a path");
+  }
   const bool has_path = word.find('/') != std::string::npos;
   Source source = parse_source(has_path ? word : word + "/");
-  if (source.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage,
-                   word +
-                       " names no servers: expected HOST:PORT,... or a toposphere with a colon "
-                       "(production:), optionally followed by a path");
+  std::error_code hidden;
+  if (source.kind == Source::Kind::kFile || is_url(word) ||
+      std::filesystem::is_socket(word, hidden)) {
+    source = TRY(parse_servers(context, word));
   }
   if (const std::string trouble = path_trouble(source.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, word + ": " + trouble);
@@ -29,19 +31,27 @@ Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) 
 }
 
 Result<Znodes*> MirrorSide::connected() {
+  if (znodes_ == nullptr) return failure(ExitCode::kUnreachable, name_ + " cannot be reached");
+  if (znodes_->client().state() == client::SessionState::kConnected) return znodes_;
+  return failure(ExitCode::kUnreachable,
+                 name_ + " cannot be reached: " + znodes_->client().why_lost());
+}
+
+Result<Znodes*> MirrorSide::connect() {
   if (znodes_ != nullptr) {
-    const client::SessionState state = znodes_->client().state();
-    if (state == client::SessionState::kConnected) return znodes_;
-    if (!is_final(state)) {
-      const std::string why = znodes_->client().why_lost();
-      return failure(ExitCode::kUnreachable, name_ + " cannot be reached: " + why);
-    }
+    if (!is_final(znodes_->client().state())) return connected();
     context_->connections().drop(*znodes_);
     znodes_ = nullptr;
   }
-  const auto opened = connect(*context_, source_);
-  if (!opened) return tl::unexpected(named(opened.error()));
-  znodes_ = *opened;
+  const auto opened = ctl::connect(*context_, source_);
+  if (!opened && sessions_ == 0 && opened.error().code == ExitCode::kUnreachable &&
+      name_.find_first_of(":,./") == std::string::npos) {
+    return failure(ExitCode::kUsage, name_ + " names no servers that answer (" +
+                                         opened.error().what + "). For a context, write " + name_ +
+                                         ":");
+  }
+  znodes_ = TRY(named(opened));
+  is_keeper_ = znodes_->client().is_keeper();
   interruption_ = Interruption::observe(znodes_->client());
   ++sessions_;
   return znodes_;
@@ -53,12 +63,22 @@ bool MirrorSide::was_interrupted() {
   return true;
 }
 
+Result<Zxid> MirrorSide::sync() {
+  Znodes* const znodes = TRY(connected());
+  TRY(named(znodes->sync()));
+  return znodes->client().last_zxid();
+}
+
+bool MirrorSide::belongs_to_servers(std::string_view path) const {
+  return is_within(path, state::kZookeeperPath) || (is_keeper_ && is_within(path, kKeeperPath));
+}
+
 std::string MirrorSide::path_of(const std::string& relative) const {
   return path_below(source_.path, relative);
 }
 
 std::optional<std::string> MirrorSide::relative_of(const std::string& path) const {
-  if (path == kServersOwn || is_below(path, kServersOwn)) return std::nullopt;
+  if (belongs_to_servers(path)) return std::nullopt;
   if (path == source_.path) return "";
   if (source_.path == "/") return path;
   if (!is_below(path, source_.path)) return std::nullopt;
@@ -72,12 +92,10 @@ Failure MirrorSide::named(Failure failure) const {
 
 Result<MirrorSide::Replies> MirrorSide::ask(std::vector<client::Request> requests) {
   const auto znodes = TRY(connected());
-  auto replies = znodes->call_all(std::move(requests));
-  if (!replies) return tl::unexpected(named(replies.error()));
-  return std::move(*replies);
+  return named(znodes->call_all(std::move(requests)));
 }
 
-Result<std::vector<std::optional<MirrorSide::Seen>>> MirrorSide::read(
+Result<std::vector<std::optional<MirrorSide::Content>>> MirrorSide::read(
     const std::vector<std::string>& relatives) {
   std::vector<client::Request> requests;
   for (const std::string& relative : relatives) {
@@ -85,12 +103,12 @@ Result<std::vector<std::optional<MirrorSide::Seen>>> MirrorSide::read(
     requests.push_back(client::acls_request(path_of(relative)));
   }
   const auto replies = TRY(ask(std::move(requests)));
-  std::vector<std::optional<Seen>> all;
+  std::vector<std::optional<Content>> all;
   for (size_t i = 0; i < replies.size(); i += 2) {
     Result<std::optional<Node>> node = client::if_there(replies[i].and_then(client::node));
     Result<std::optional<client::AclsOf>> acls =
         client::if_there(replies[i + 1].and_then(client::acls));
-    Seen seen;
+    Content seen;
     if (!node || !acls) {
       seen.trouble = node ? acls.error().what : node.error().what;
     } else if (!*node || !*acls) {
@@ -116,23 +134,10 @@ Result<std::vector<std::optional<Stat>>> MirrorSide::stats(
   std::vector<std::optional<Stat>> all;
   for (const auto& reply : replies) {
     const auto stat = client::if_there(reply.and_then(client::stat_of));
+    if (!stat && !stat.error().is(ErrorCode::kNoAuth)) {
+      return tl::unexpected(named({ExitCode::kUnreachable, Failure(stat.error()).what}));
+    }
     all.push_back(stat ? *stat : std::nullopt);
-  }
-  return all;
-}
-
-Result<std::vector<std::optional<Children>>> MirrorSide::children(
-    const std::vector<std::string>& relatives) {
-  std::vector<client::Request> requests;
-  requests.reserve(relatives.size());
-  for (const std::string& relative : relatives) {
-    requests.push_back(client::children_request(path_of(relative)));
-  }
-  const auto replies = TRY(ask(std::move(requests)));
-  std::vector<std::optional<Children>> all;
-  for (const auto& reply : replies) {
-    auto found = client::if_there(reply.and_then(client::children));
-    all.push_back(found ? std::move(*found) : Children());
   }
   return all;
 }

@@ -1,8 +1,7 @@
-// One of the two ensembles of a mirror, through every session that it takes: when one has ended,
-// the next is opened. Also where the mirrored tree lies there. One thread.
+// The source or the target of a mirror. The class is not thread-safe.
 //
-// Paths are relative to the place that the command line names, "" for itself: the same on both
-// sides.
+// A *relative* path starts at the znode that the command line names, which is "" itself. It is
+// therefore the same on both sides.
 #pragma once
 
 #include <memory>
@@ -19,55 +18,61 @@
 
 namespace topod::ctl {
 
-// Ephemeral znodes are. But a key of etcd's with a lease may have others below it: then a directory
-// takes its place.
+// Ephemeral znodes are not mirrored. An etcd key with a lease may have keys below it, however, and
+// a directory then takes its place.
 [[nodiscard]] inline bool is_left_out(const Stat& stat) {
   return stat.ephemeral_owner != 0 && stat.num_children == 0;
 }
 
 class MirrorSide {
  public:
-  // `word`: SERVERS, CONTEXT: or either with a path.
+  // `word` is any form of --servers or CONTEXT:, optionally with a path.
   [[nodiscard]] static Result<MirrorSide> parse(Context& context, const std::string& word);
 
-  // Within the timeout of a request. Not connected: kUnreachable, at once if it is only between two
-  // servers.
+  // Opens a session, unless the last one is still alive.
+  [[nodiscard]] Result<Znodes*> connect();
+  // Returns the last session, or fails with kUnreachable while it has no connection.
   [[nodiscard]] Result<Znodes*> connected();
-  // How many sessions there have been.
+  // Returns the number of sessions that this side has opened.
   [[nodiscard]] int sessions() const { return sessions_; }
-  // True once after each time that changes may not have been told.
+  // Returns true once after each reconnection, during which events may have been lost.
   [[nodiscard]] bool was_interrupted();
+  // Makes later reads see all acknowledged writes, and returns the server's zxid.
+  [[nodiscard]] Result<Zxid> sync();
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const Source& source() const { return source_; }
+  [[nodiscard]] bool is_keeper() const { return is_keeper_; }
   [[nodiscard]] std::string path_of(const std::string& relative) const;
-  // Nothing if it lies elsewhere, or belongs to the servers.
+  // Returns nothing for a path that is outside the tree, or that belongs to the servers.
   [[nodiscard]] std::optional<std::string> relative_of(const std::string& path) const;
+  [[nodiscard]] bool belongs_to_servers(std::string_view path) const;
 
-  // Whether znodes of clients lie below it.
+  // Whether a znode has children other than the servers' own directory.
   [[nodiscard]] bool has_any_below(const std::string& relative, const Stat& stat) const {
-    return stat.num_children > (path_of(relative) == "/" ? 1 : 0);  // /zookeeper
+    return stat.num_children > (path_of(relative) == "/" ? 1 : 0);
   }
 
-  // What can be known of one znode.
-  struct Seen {
+  struct Content {
     client::Data data;
     Acls acls;
     Stat stat;
-    std::string trouble;  // why it cannot be known; empty: it is
+    std::string trouble;  // why the znode cannot be read; empty if it can
   };
-  // One for each path; nothing of those that do not exist.
-  [[nodiscard]] Result<std::vector<std::optional<Seen>>> read(
+  // Returns one element for each path, which is empty if the znode does not exist.
+  [[nodiscard]] Result<std::vector<std::optional<Content>>> read(
       const std::vector<std::string>& relatives);
-  // The same of Stats alone.
+  // Returns one element for each path, which is empty if the znode is missing or unreadable.
   [[nodiscard]] Result<std::vector<std::optional<Stat>>> stats(
       const std::vector<std::string>& relatives);
-  // Names and Stat; neither of what we may not read.
-  [[nodiscard]] Result<std::vector<std::optional<Children>>> children(
-      const std::vector<std::string>& relatives);
 
-  // The same failure, with the name of this side.
+  // Adds the name of this side to a failure.
   [[nodiscard]] Failure named(Failure failure) const;
+  template <class T>
+  [[nodiscard]] Result<T> named(Result<T> result) const {
+    if (!result) return tl::unexpected(named(std::move(result.error())));
+    return result;
+  }
 
  private:
   MirrorSide(Context& context, Source source, std::string name)
@@ -79,8 +84,9 @@ class MirrorSide {
   Context* context_;
   Source source_;
   std::string name_;
-  Znodes* znodes_ = nullptr;  // of the last session
+  Znodes* znodes_ = nullptr;  // the last session
   int sessions_ = 0;
+  bool is_keeper_ = false;
   std::shared_ptr<Interruption> interruption_;
 };
 

@@ -6,6 +6,8 @@
 
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/request_length.h"
+#include "tools/ctl/nodes/keeper.h"
+#include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/exported.h"
 
@@ -19,59 +21,70 @@ constexpr size_t kBatchMax = 1'000;
 constexpr size_t kBatchBytes = size_t{16} * 1024 * 1024;
 // Only longer requests may be too long for a server.
 constexpr size_t kLongRequestBytes = size_t{64} * 1024;
+// Reading so much data in a multiRead costs less than a request of its own for the Stat.
+constexpr int32_t kShortDataBytes = 2'048;
 
 size_t data_hash(const client::Data& data) {
   return std::hash<std::string_view>()(data ? std::string_view(*data) : std::string_view());
 }
 
-// From now on this is what we have left in TO.
-void adopt(MirrorLedger::Known& known, const Stat& stat) {
-  known.to_czxid = stat.czxid;
-  known.to_version = stat.version;
-  known.to_aversion = stat.aversion;
+// Records that the target's znode is the mirror's own.
+void adopt(MirrorLedger::Entry& entry, const Stat& stat) {
+  if (std::exchange(entry.to_czxid, stat.czxid) != stat.czxid) entry.counter = 0;
+  entry.to_version = stat.version;
+  entry.to_aversion = stat.aversion;
+  entry.is_in_doubt = false;
+}
+
+// Whether only the mirror has changed the target's znode.
+bool is_as_written(const MirrorLedger::Entry& entry, const std::optional<MirrorSide::Content>& to) {
+  if (!to) return entry.to_czxid == 0 || entry.is_in_doubt;
+  return entry.matches_target(to->stat) ||
+         (entry.is_in_doubt && data_hash(to->data) == entry.written_hash);
 }
 
 }  // namespace
 
-Result<void> MirrorWriter::bring_some(std::set<std::string>& changed) {
-  std::vector<std::string> some;
-  for (auto next = changed.begin(); next != changed.end() && some.size() < batch_size_; ++next) {
-    some.push_back(*next);
-  }
-  auto items = TRY(read_batch(some));
-  TRY(look_up(items));
+Result<void> MirrorWriter::copy_some(std::set<std::string>& changed) {
+  const auto end =
+      std::next(changed.begin(), static_cast<ptrdiff_t>(std::min(changed.size(), batch_size_)));
+  auto items = TRY(read_source({changed.begin(), end}));
+  TRY(read_target(items));
   steps_.clear();
   removals_.clear();
   for (auto& [relative, item] : items) {
     TRY(plan(relative, item));
   }
-  // Children before parents, and nothing is removed before all that is new is there.
+  // Children are removed before their parents, and only after all new znodes exist.
   steps_.insert(steps_.end(), std::make_move_iterator(removals_.rbegin()),
                 std::make_move_iterator(removals_.rend()));
-  // From here on what must be done again says so.
-  for (const std::string& relative : some) changed.erase(relative);
-  return write(items);
+  changed.erase(changed.begin(), end);
+  auto done = write(items).and_then([&] { return read_back(items); });
+  for (const Step& step : steps_) {
+    const Entry* const entry = ledger_.find(step.relative);
+    if (entry != nullptr && entry->needs_comparison) ledger_.retry(step.relative);
+  }
+  return done;
 }
 
-Result<MirrorWriter::Items> MirrorWriter::read_batch(const std::vector<std::string>& some) {
-  auto found = TRY(from_.read(some));
-  if (const auto from = from_.connected()) {
-    newest_zxid_ = std::max(newest_zxid_, (*from)->client().last_zxid().value());
-  }
+Result<MirrorWriter::Items> MirrorWriter::read_source(const std::vector<std::string>& batch) {
+  Znodes* const source = TRY(from_.connected());
+  auto found = TRY(from_.read(batch));
+  newest_zxid_ = std::max(newest_zxid_, source->client().last_zxid().value());
   size_t bytes = 0;
   Items items;
-  for (size_t i = 0; i < some.size(); ++i) {
+  for (size_t i = 0; i < batch.size(); ++i) {
     auto& one = found[i];
     if (one && one->data) bytes += one->data->size();
-    if (one && is_left_out(one->stat)) one.reset();
+    if (one && !is_mirrored(batch[i], *one)) one.reset();
     if (one && one->stat.ephemeral_owner != 0) one->data.reset();
-    items[some[i]].from = std::move(one);
+    items[batch[i]].from = std::move(one);
   }
-  const size_t fitting = kBatchBytes / (bytes / some.size() + 1);
+  const size_t fitting = kBatchBytes / (bytes / batch.size() + 1);
   batch_size_ = std::clamp(fitting, kBatchMin, std::min(kBatchMax, 2 * batch_size_));
-  // With a znode that is gone, all below it is.
+  // The descendants of a deleted znode are deleted too.
   const auto& known = ledger_.znodes();
-  for (const std::string& relative : some) {
+  for (const std::string& relative : batch) {
     if (items[relative].from || !known.contains(relative)) continue;
     for (auto below = known.lower_bound(relative + "/");
          below != known.end() && below->first.starts_with(relative + "/"); ++below) {
@@ -81,22 +94,27 @@ Result<MirrorWriter::Items> MirrorWriter::read_batch(const std::vector<std::stri
   return items;
 }
 
-// What TO has, where it may be something else than we have left.
-Result<void> MirrorWriter::look_up(Items& items) {
-  std::vector<std::string> doubtful;
+bool MirrorWriter::is_mirrored(const std::string& relative, const Content& content) {
+  if (is_left_out(content.stat) || from_.belongs_to_servers(from_.path_of(relative))) return false;
+  const std::string path = to_.path_of(relative);
+  if (!announces_keeper(path)) return true;
+  if (skipped_.insert(path).second) ledger_.warn(skipped_announcement_text(path));
+  return false;
+}
+
+Result<void> MirrorWriter::read_target(Items& items) {
+  std::vector<std::string> unsettled;
   for (const auto& [relative, item] : items) {
-    const Known* known = ledger_.find(relative);
-    if (known == nullptr) continue;
-    if (known->must_look || known->state != State::kBrought) doubtful.push_back(relative);
+    const Entry* entry = ledger_.find(relative);
+    if (entry != nullptr && !entry->is_settled()) unsettled.push_back(relative);
   }
-  if (doubtful.empty()) return {};
-  const auto to = TRY(to_.connected());
-  // A write whose answer was lost may still be on its way.
-  if (auto synced = to->sync(); !synced) return tl::unexpected(to_.named(synced.error()));
-  auto found = TRY(to_.read(doubtful));
-  for (size_t i = 0; i < doubtful.size(); ++i) {
-    Item& item = items[doubtful[i]];
-    item.is_looked_up = true;
+  if (unsettled.empty()) return {};
+  // A write whose reply was lost may still be on its way.
+  TRY(to_.sync());
+  auto found = TRY(to_.read(unsettled));
+  for (size_t i = 0; i < unsettled.size(); ++i) {
+    Item& item = items[unsettled[i]];
+    item.has_read_target = true;
     item.to = std::move(found[i]);
   }
   return {};
@@ -115,255 +133,262 @@ Result<void> MirrorWriter::plan(const std::string& relative, Item& item) {
     return {};
   }
   std::string trouble = item.from->trouble;
-  if (trouble.empty()) trouble = mask_text(item.from->acls);
+  if (const std::string masked = mask_text(item.from->acls); !masked.empty()) {
+    trouble = from_.path_of(relative) + ": " + masked;
+  }
   if (trouble.empty()) {
-    plan_wanted(relative, item);
+    plan_copy(relative, item);
   } else {
-    ledger_.leave(relative, from_.name() + ": " + from_.path_of(relative) + ": " + trouble);
+    ledger_.mark_different(relative, from_.name() + ": " + trouble);
   }
   return {};
 }
 
-void MirrorWriter::plan_wanted(const std::string& relative, Item& item) {
-  const Seen& wanted = *item.from;
-  Known* found = ledger_.find(relative);
-  if (found == nullptr) return add_creation(relative, wanted);
-  Known& known = *found;
-  if (item.is_looked_up) return plan_looked_up(relative, item, known);
-  // It was removed and made again: the numbers of its access control lists began again, too.
-  const bool is_new = wanted.stat.czxid > known.from_mzxid;
+void MirrorWriter::plan_copy(const std::string& relative, Item& item) {
+  const Stat& stat = item.from->stat;
+  Entry* const known = ledger_.find(relative);
+  Entry& entry = known != nullptr ? *known : ledger_.add(relative);
+  const Entry before = entry;
+  const bool has_changed = !before.matches_source(stat);
+  if (has_changed) ledger_.note_client_write(from_.name(), from_.path_of(relative));
+  entry.is_in_source = true;
+  entry.has_short_data = stat.data_length <= kShortDataBytes;
+  entry.from_mzxid = stat.mzxid;
+  entry.from_version = stat.version;
+  entry.from_aversion = stat.aversion;
+  // A znode that was deleted and created again may have its old ACL version with another ACL.
+  const bool is_new = !before.is_in_source || stat.czxid > before.from_mzxid;
   if (is_new) {
-    ledger_.count(relative);
-    count_above(relative);
+    entry.from_pzxid = stat.pzxid;
+    entry.from_created = static_cast<int32_t>(children_created(stat));
+    entry.has_had_children = false;
   }
-  if (wanted.stat.mzxid != known.from_mzxid) {
-    add_change(Step::Kind::kSet, relative, wanted, known);
-  }
-  if (is_new || wanted.stat.aversion != known.from_aversion) {
-    add_change(Step::Kind::kSetAcls, relative, wanted, known);
-  }
+  if ((is_new || item.has_read_target) && has_had_children(stat)) ledger_.queue_counter(relative);
+  if (item.has_read_target) return plan_repair(relative, item, entry, has_changed);
+  if (!before.is_in_source) return add_creation(relative, item, entry);
+  add_updates(relative, item, entry, stat.mzxid != before.from_mzxid,
+              is_new || stat.aversion != before.from_aversion);
 }
 
-void MirrorWriter::plan_looked_up(const std::string& relative, Item& item, Known& known) {
-  const Seen& wanted = *item.from;
-  const std::string path = to_.path_of(relative);
+void MirrorWriter::plan_repair(const std::string& relative, Item& item, Entry& entry,
+                               bool has_changed) {
+  const Content& wanted = *item.from;
   if (item.to && !item.to->trouble.empty()) {
-    return ledger_.leave(relative, to_.name() + ": " + item.to->trouble);
+    return ledger_.mark_different(relative, to_.name() + ": " + item.to->trouble);
   }
   if (item.to && item.to->stat.ephemeral_owner != 0) {
-    return ledger_.leave(relative,
-                         to_.name() + ": " + path + ": a session has an ephemeral znode there");
+    return mark_different(relative, ": a session has an ephemeral znode there");
   }
-  const bool same_data = item.to && item.to->data.value_or("") == wanted.data.value_or("");
-  const bool same_acls = item.to && item.to->acls == wanted.acls;
-  const bool is_unchanged =
-      known.from_mzxid == wanted.stat.mzxid && known.from_aversion == wanted.stat.aversion;
-  if (is_unchanged && !(same_data && same_acls)) ++ledger_.stats().differing;
-  const bool is_ours = (same_data && same_acls) || is_as_left(known, item.to);
-  if (!is_ours &&
-      !may_replace(relative, known, item.to ? "has different content" : "was removed")) {
+  // Null data in place of empty data is corrected, but is no conflict.
+  const bool is_equivalent = item.to && item.to->acls == wanted.acls &&
+                             item.to->data.value_or("") == wanted.data.value_or("");
+  if (!is_equivalent && !has_changed && !entry.is_in_doubt) ++ledger_.stats().differing;
+  if (!is_equivalent && !is_as_written(entry, item.to) &&
+      !may_replace(relative, entry, item.to ? "has different content" : "was removed")) {
     return;
   }
-  if (!item.to) return add_creation(relative, wanted);
-  adopt(known, item.to->stat);
-  if (children_created(wanted.stat) > children_created(item.to->stat)) ledger_.count(relative);
-  known.from_cversion = wanted.stat.cversion;
-  if (same_data) known.from_mzxid = wanted.stat.mzxid;
-  if (same_acls) known.from_aversion = wanted.stat.aversion;
-  if (same_data && same_acls) return ledger_.brought(known);
-  if (!same_data) add_change(Step::Kind::kSet, relative, wanted, known);
-  if (!same_acls) add_change(Step::Kind::kSetAcls, relative, wanted, known);
+  if (!item.to) return add_creation(relative, item, entry);
+  adopt(entry, item.to->stat);
+  const bool same_data = has_same_data(wanted, *item.to);
+  if (is_equivalent && same_data) return ledger_.mark_equal(relative);
+  if (may_write_) add_updates(relative, item, entry, !same_data, item.to->acls != wanted.acls);
 }
 
-void MirrorWriter::plan_removal(const std::string& relative, Item& item) {
-  // It may have had a sequential name.
-  count_above(relative);
-  Known* found = ledger_.find(relative);
-  if (found == nullptr) return;
-  Known& known = *found;
-  if (item.is_looked_up) {
+void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
+  Entry* const entry = ledger_.find(relative);
+  if (entry == nullptr) return;
+  // The server itself deletes a container that has had children. No read identifies a container.
+  if (entry->is_in_source && !entry->has_had_children) {
+    ledger_.note_client_write(from_.name(), from_.path_of(relative));
+  }
+  entry->is_in_source = false;
+  if (item.has_read_target) {
     if (!item.to) return ledger_.forget(relative);
-    if (!item.to->trouble.empty())
-      return ledger_.leave(relative, to_.name() + ": " + item.to->trouble);
+    if (!item.to->trouble.empty()) {
+      return ledger_.mark_different(relative, to_.name() + ": " + item.to->trouble);
+    }
     if (item.to->stat.ephemeral_owner != 0) {
-      ledger_.brought(known);
-      known.state = State::kEphemeral;
+      ledger_.mark_equal(relative);
+      entry->state = State::kEphemeral;
       return;
     }
-    if (!is_as_left(known, item.to)) {
+    if (!is_as_written(*entry, item.to)) {
       ++ledger_.stats().differing;
-      if (!may_replace(relative, known, "exists, but not in the source")) return;
+      if (!may_replace(relative, *entry, "exists, but not in the source")) return;
     }
-    // If the answer to this is lost too, the earlier doubt is forgotten.
-    adopt(known, item.to->stat);
+    adopt(*entry, item.to->stat);
   }
-  const std::string path = to_.path_of(relative);
-  removals_.push_back(
-      {Step::Kind::kRemove, relative, client::remove_request(path, known.to_version), 0});
+  ledger_.need_comparison(*entry);
+  removals_.push_back({relative, client::remove_request(to_.path_of(relative), entry->to_version)});
 }
 
-bool MirrorWriter::is_as_left(const Known& known, const std::optional<Seen>& to) {
-  if (!to) return known.to_czxid == 0 || known.is_in_doubt;
-  const bool is_same = to->stat.czxid == known.to_czxid && to->stat.version == known.to_version &&
-                       to->stat.aversion == known.to_aversion;
-  return is_same || (known.is_in_doubt && data_hash(to->data) == known.doubt);
-}
-
-bool MirrorWriter::may_replace(const std::string& relative, Known& known, const char* what) {
-  const std::string path = to_.name() + ": " + to_.path_of(relative) + " " + what +
-                           (known.to_czxid == 0 ? "" : " (changed by another client)");
+bool MirrorWriter::may_replace(const std::string& relative, const Entry& entry, const char* what) {
+  const std::string text = to_.name() + ": " + to_.path_of(relative) + " " + what +
+                           (entry.to_czxid == 0 ? "" : " (changed by another client)");
   if (!overwrite_) {
-    ledger_.leave(relative, path + "; left unchanged (see --overwrite)");
+    ledger_.mark_different(relative, text + "; left unchanged (see --overwrite)");
     return false;
   }
   ++ledger_.stats().replaced;
-  ledger_.warn(path + "; overwritten to match " + from_.name());
+  ledger_.note_client_write(to_.name(), to_.path_of(relative));
+  ledger_.warn(text + "; overwritten to match " + from_.name());
   return true;
 }
 
-void MirrorWriter::add_creation(const std::string& relative, const Seen& wanted) {
-  CreateOptions options;
-  options.acls = wanted.acls;
-  steps_.push_back({Step::Kind::kCreate, relative,
-                    client::create_request(to_.path_of(relative), bytes_of(wanted.data), options),
-                    data_hash(wanted.data)});
-  if (children_created(wanted.stat) > 0) ledger_.count(relative);
+void MirrorWriter::add_creation(const std::string& relative, Item& item, Entry& entry) {
+  const Content& wanted = *item.from;
+  entry.to_czxid = entry.counter = 0;
+  item.writes_acl = true;
+  ledger_.need_comparison(entry);
+  steps_.push_back(
+      {relative, client::without_stat(client::create_request(
+                     to_.path_of(relative), bytes_of(wanted.data), {.acls = wanted.acls}))});
 }
 
-void MirrorWriter::add_change(Step::Kind kind, const std::string& relative, const Seen& wanted,
-                              const Known& known) {
+void MirrorWriter::add_updates(const std::string& relative, Item& item, Entry& entry, bool data,
+                               bool acl) {
+  const Content& wanted = *item.from;
   const std::string path = to_.path_of(relative);
-  steps_.push_back({kind, relative,
-                    kind == Step::Kind::kSet
-                        ? client::set_request(path, bytes_of(wanted.data), known.to_version)
-                        : client::set_acls_request(path, wanted.acls, known.to_aversion),
-                    data_hash(wanted.data)});
-}
-
-void MirrorWriter::count_above(const std::string& relative) {
-  if (!is_root(relative)) ledger_.count(relative_parent(relative));
+  item.writes_acl = acl;
+  if (data || acl) ledger_.need_comparison(entry);
+  if (data) {
+    steps_.push_back(
+        {relative, client::set_request(path, bytes_of(wanted.data), entry.to_version)});
+  }
+  if (acl)
+    steps_.push_back({relative, client::set_acls_request(path, wanted.acls, entry.to_aversion)});
 }
 
 bool MirrorWriter::is_root(const std::string& relative) const {
   return std::ranges::find(roots_, relative) != roots_.end();
 }
 
+bool MirrorWriter::has_same_data(const Content& one, const Content& other) const {
+  // Keeper has no null data.
+  if (from_.is_keeper() || to_.is_keeper()) return one.data.value_or("") == other.data.value_or("");
+  return one.data == other.data;
+}
+
+void MirrorWriter::mark_different(const std::string& relative, const std::string& what) {
+  ledger_.mark_different(relative, to_.name() + ": " + to_.path_of(relative) + what);
+}
+
 // ---- write -------------------------------------------------------------------------------------
 
-Result<void> MirrorWriter::write(const Items& items) {
+Result<void> MirrorWriter::write(Items& items) {
   if (steps_.empty()) return {};
-  const auto to = to_.connected();
-  if (!to) {
-    for (const Step& step : steps_) ledger_.again(step.relative);
-    return tl::unexpected(to.error());
-  }
+  Znodes* const target = TRY(to_.connected());
   std::vector<client::Request> requests;
   for (Step& step : steps_) requests.push_back(std::move(step.request));
-  const auto replies = (*to)->client().call_all(requests);
-  std::optional<client::Error> lost;
-  size_t longest = 0;
-  unremovable_.clear();
+  const auto replies = target->client().call_all(requests);
+  std::optional<size_t> longest_lost;
+  not_empty_.clear();
   for (size_t i = 0; i < steps_.size(); ++i) {
-    take_answer(steps_[i], items.at(steps_[i].relative), replies[i]);
+    take_reply(steps_[i].relative, items.at(steps_[i].relative), replies[i]);
     if (replies[i] || replies[i].error().failure == client::Failure::kRefused) continue;
-    if (!lost || length_of(requests[i]) > length_of(requests[longest])) longest = i;
-    lost = replies[i].error();
+    if (!longest_lost || length_of(requests[i]) > length_of(requests[*longest_lost]))
+      longest_lost = i;
   }
-  Result<void> found;
-  for (const std::string& relative : unremovable_) {
-    if (found) found = look_below(relative);
-    if (!found) ledger_.again(relative);
+  if (!longest_lost) {
+    for (const std::string& relative : not_empty_) TRY(find_remaining_children(relative));
+    return {};
   }
-  if (!lost) return found;
-  if (length_of(requests[longest]) > kLongRequestBytes) {
-    const auto taken = (*to)->must_be_taken(requests[longest]);
-    if (!taken) {
-      // Not at once again: it breaks the connection.
-      ledger_.leave(steps_[longest].relative, to_.name() + ": " + taken.error().what);
-      ledger_.waiting().erase(steps_[longest].relative);
+  if (length_of(requests[*longest_lost]) > kLongRequestBytes) {
+    if (const auto taken = target->must_be_taken(requests[*longest_lost]); !taken) {
+      ledger_.mark_different(steps_[*longest_lost].relative,
+                             to_.name() + ": " + taken.error().what);
       return {};
     }
   }
-  return tl::unexpected(to_.named({ExitCode::kUnreachable, Failure(*lost).what}));
+  return tl::unexpected(
+      to_.named({ExitCode::kUnreachable, Failure(replies[*longest_lost].error()).what}));
 }
 
-void MirrorWriter::take_answer(const Step& step, const Item& item,
-                               const client::Result<client::Reply>& reply) {
-  if (!reply) return take_refusal(step, reply.error());
-  ++ledger_.stats().written;
-  if (step.kind == Step::Kind::kRemove) return ledger_.forget(step.relative);
-  const Stat& wanted = item.from->stat;
-  Known& known = ledger_.found(step.relative);
-  known.from_cversion = wanted.cversion;
-  Stat stat;
-  if (step.kind == Step::Kind::kCreate) {
-    if (const auto made = client::created(*reply)) stat = made->stat;
-  } else if (const auto changed = client::stat_of(*reply)) {
-    stat = *changed;
-  }
-  if (known.to_czxid != stat.czxid && step.kind != Step::Kind::kCreate) {
-    ++ledger_.stats().replaced;
-    ledger_.warn(to_.name() + ": " + to_.path_of(step.relative) +
-                 " was recreated by another client; overwritten to match " + from_.name());
-  }
-  adopt(known, stat);
-  if (step.kind != Step::Kind::kSetAcls) known.from_mzxid = wanted.mzxid;
-  if (step.kind != Step::Kind::kSet) known.from_aversion = wanted.aversion;
-  // Of two steps one may have failed.
-  if (known.from_mzxid == wanted.mzxid && known.from_aversion == wanted.aversion)
-    ledger_.brought(known);
-}
-
-void MirrorWriter::take_refusal(const Step& step, const client::Error& error) {
-  const std::string& relative = step.relative;
-  if (step.kind == Step::Kind::kRemove && error.is(ErrorCode::kNoNode))
+void MirrorWriter::take_reply(const std::string& relative, Item& item,
+                              const client::Result<client::Reply>& reply) {
+  if (reply) ++ledger_.stats().written;
+  if (!item.from && (reply || reply.error().is(ErrorCode::kNoNode)))
     return ledger_.forget(relative);
-  if (error.is(ErrorCode::kNotEmpty)) {
-    unremovable_.push_back(relative);
-    return;
+  (reply ? item.is_written : item.has_failed) = true;
+  if (!reply && reply.error().failure == client::Failure::kRefused) {
+    return take_refusal(relative, reply.error());
   }
-  const bool is_stale = error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists) ||
-                        error.is(ErrorCode::kNoNode);
-  if (error.failure == client::Failure::kRefused && !is_stale) {
-    return ledger_.leave(relative, to_.name() + ": " + Failure(error).what);
-  }
-  const bool has_no_parent = step.kind == Step::Kind::kCreate && error.is(ErrorCode::kNoNode);
-  if (has_no_parent) {
-    Known* parent = ledger_.find(relative_parent(relative));
-    const bool is_left = parent != nullptr && parent->state != State::kBrought;
-    if (is_root(relative) || is_left) {
-      return ledger_.leave(
-          relative, to_.name() + ": " + to_.path_of(relative) + ": its parent does not exist");
-    }
-    if (parent != nullptr) ledger_.need_look(*parent);
-    ledger_.again(relative_parent(relative));
-  }
-  Known& known = ledger_.found(relative);
-  ledger_.need_look(known);
-  ledger_.again(relative);
-  if (!error.outcome_is_unknown()) return;
-  known.is_in_doubt = true;
-  known.doubt = step.doubt;
+  Entry& entry = ledger_.add(relative);
+  entry.is_in_doubt = true;
+  entry.written_hash = item.from ? data_hash(item.from->data) : 0;
+  // The update of the data may have been lost although that of the ACL was applied.
+  if (reply && item.has_failed && item.writes_acl) ++entry.to_aversion;
 }
 
-// It could not be removed, for something stands below it that we do not know of.
-Result<void> MirrorWriter::look_below(const std::string& relative) {
-  const auto children = TRY(to_.children({relative}));
-  bool is_new = false;
-  for (const std::string& name : children.front().value_or(Children()).names) {
-    const std::string child = relative + "/" + name;
-    if (ledger_.find(child) != nullptr) continue;
-    ledger_.need_look(ledger_.found(child));
-    ledger_.again(child);
-    is_new = true;
+void MirrorWriter::take_refusal(const std::string& relative, const client::Error& error) {
+  if (error.is(ErrorCode::kNotEmpty)) return not_empty_.push_back(relative);
+  if (error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists)) return;
+  if (!error.is(ErrorCode::kNoNode)) {
+    return ledger_.mark_different(relative, to_.name() + ": " + Failure(error).what);
   }
-  if (is_new || !children.front()) {
-    ledger_.again(relative);
-  } else {
-    ledger_.leave(
-        relative,
-        to_.name() + ": " + to_.path_of(relative) +
-            " cannot be removed: it has a descendant that must stay, such as an ephemeral znode");
+  if (error.op != OpCode::kCreate) return;
+  const std::string parent = relative_parent(relative);
+  const Entry* const above = ledger_.find(parent);
+  if (is_root(relative) || announces_keeper(to_.path_of(parent)) ||
+      (above != nullptr && above->state != State::kEqual && !above->needs_comparison)) {
+    return mark_different(relative, ": its parent does not exist");
+  }
+  ledger_.retry(parent);
+}
+
+// A znode that is marked neither as equal nor as different is compared again in the next round.
+Result<void> MirrorWriter::read_back(const Items& items) {
+  std::vector<std::string> written;
+  for (const auto& [relative, item] : items) {
+    if (item.is_written && !item.has_failed) written.push_back(relative);
+  }
+  const auto found = TRY(to_.read(written));
+  for (size_t i = 0; i < written.size(); ++i) {
+    const std::string& relative = written[i];
+    const Item& item = items.at(relative);
+    const auto& stored = found[i];
+    if (!stored || !stored->trouble.empty() || !has_same_data(*item.from, *stored)) continue;
+    Entry& entry = ledger_.add(relative);
+    if (stored->acls != item.from->acls && !item.writes_acl) {
+      entry.is_in_doubt = false;  // another client has changed the ACL
+      continue;
+    }
+    if (entry.to_czxid != 0 && entry.to_czxid != stored->stat.czxid) {
+      ++ledger_.stats().replaced;
+      ledger_.warn(to_.name() + ": " + to_.path_of(relative) +
+                   " was recreated by another client; overwritten to match " + from_.name());
+      if (entry.has_had_children) ledger_.queue_counter(relative);
+    }
+    adopt(entry, stored->stat);
+    if (stored->acls == item.from->acls) {
+      ledger_.mark_equal(relative);
+    } else if (const std::string masked = mask_text(stored->acls); !masked.empty()) {
+      mark_different(relative, ": " + masked);
+    } else {
+      mark_different(
+          relative,
+          ": the server stored another ACL than it was given. It may lack one of the schemes");
+    }
+  }
+  return {};
+}
+
+Result<void> MirrorWriter::find_remaining_children(const std::string& relative) {
+  Znodes* const target = TRY(to_.connected());
+  const auto names = to_.named(target->children_if_there(to_.path_of(relative)));
+  // The next comparison reports an unreadable znode.
+  if (!names && names.error().code == ExitCode::kForbidden) return {};
+  TRY(names);
+  for (const std::string& name : *names) {
+    const std::string child = relative + "/" + name;
+    const Entry* const entry = ledger_.find(child);
+    if (entry == nullptr || entry->state == State::kEqual || entry->needs_comparison) {
+      ledger_.retry(child);
+    } else {
+      mark_different(
+          relative,
+          " cannot be removed: it has a descendant that must stay, such as an ephemeral znode");
+    }
   }
   return {};
 }

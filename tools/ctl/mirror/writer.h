@@ -1,6 +1,7 @@
-// Brings changed znodes from FROM to TO, batch by batch: reads what they hold now, and writes it.
-// Every write names the version that it replaces: so a change by somebody else is noticed, and
-// never overwritten unsaid. One thread.
+// Copies changed znodes from a mirror's source to its target, in batches. Each write names the
+// version that it replaces, so a change by another client is noticed. Each written znode is read
+// back and compared, so its Stats alone prove later that both sides are equal. The class is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,62 +19,75 @@ namespace topod::ctl {
 
 class MirrorWriter {
  public:
-  // `roots` are never removed. `overwrite`: what somebody else has written to TO.
+  // The `roots` are never removed. `overwrite` allows replacing what other clients wrote.
   MirrorWriter(MirrorSide& from, MirrorSide& to, MirrorLedger& ledger,
                std::vector<std::string> roots, bool overwrite)
-      : from_(from), to_(to), ledger_(ledger), roots_(std::move(roots)), overwrite_(overwrite) {}
+      : from_(from),
+        to_(to),
+        ledger_(ledger),
+        roots_(std::move(roots)),
+        overwrite_(overwrite),
+        may_write_(overwrite) {}
 
-  // Some of these, which are taken out.
-  [[nodiscard]] Result<void> bring_some(std::set<std::string>& changed);
-  // The last that was seen in FROM.
+  // Until this is called, a writer without `overwrite` changes no existing znode.
+  void allow_writes() { may_write_ = true; }
+  // Copies one batch of these znodes, and removes it from the set.
+  [[nodiscard]] Result<void> copy_some(std::set<std::string>& changed);
+  // Returns the highest zxid at which the source was read.
   [[nodiscard]] int64_t newest_zxid() const { return newest_zxid_; }
 
  private:
-  using Known = MirrorLedger::Known;
+  using Entry = MirrorLedger::Entry;
   using State = MirrorLedger::State;
-  using Seen = MirrorSide::Seen;
+  using Content = MirrorSide::Content;
 
   struct Item {
-    std::optional<Seen> from;  // none, if it is left out
-    bool is_looked_up = false;
-    std::optional<Seen> to;
+    std::optional<Content> from;  // empty if the znode is missing, or is not mirrored
+    bool has_read_target = false;
+    std::optional<Content> to;
+    bool is_written = false;
+    bool has_failed = false;
+    bool writes_acl = false;
   };
   using Items = std::map<std::string, Item>;
   struct Step {
-    enum class Kind { kCreate, kSet, kSetAcls, kRemove };
-    Kind kind;
     std::string relative;
     client::Request request;
-    size_t doubt = 0;  // hash of the data that it leaves
   };
 
-  [[nodiscard]] Result<Items> read_batch(const std::vector<std::string>& some);
-  [[nodiscard]] Result<void> look_up(Items& items);
+  [[nodiscard]] Result<Items> read_source(const std::vector<std::string>& batch);
+  [[nodiscard]] bool is_mirrored(const std::string& relative, const Content& content);
+  [[nodiscard]] Result<void> read_target(Items& items);
+
   [[nodiscard]] Result<void> plan(const std::string& relative, Item& item);
-  void plan_wanted(const std::string& relative, Item& item);
-  void plan_looked_up(const std::string& relative, Item& item, Known& known);
-  void plan_removal(const std::string& relative, Item& item);
-  [[nodiscard]] Result<void> write(const Items& items);
-  void take_answer(const Step& step, const Item& item, const client::Result<client::Reply>& reply);
-  void take_refusal(const Step& step, const client::Error& error);
-  [[nodiscard]] Result<void> look_below(const std::string& relative);
-  void add_change(Step::Kind kind, const std::string& relative, const Seen& wanted,
-                  const Known& known);
-  void add_creation(const std::string& relative, const Seen& wanted);
-  void count_above(const std::string& relative);
+  void plan_copy(const std::string& relative, Item& item);
+  void plan_repair(const std::string& relative, Item& item, Entry& entry, bool has_changed);
+  void plan_removal(const std::string& relative, const Item& item);
+  void add_creation(const std::string& relative, Item& item, Entry& entry);
+  void add_updates(const std::string& relative, Item& item, Entry& entry, bool data, bool acl);
   [[nodiscard]] bool is_root(const std::string& relative) const;
-  [[nodiscard]] static bool is_as_left(const Known& known, const std::optional<Seen>& to);
-  [[nodiscard]] bool may_replace(const std::string& relative, Known& known, const char* what);
+  [[nodiscard]] bool has_same_data(const Content& one, const Content& other) const;
+  [[nodiscard]] bool may_replace(const std::string& relative, const Entry& entry, const char* what);
+
+  [[nodiscard]] Result<void> write(Items& items);
+  void take_reply(const std::string& relative, Item& item,
+                  const client::Result<client::Reply>& reply);
+  void take_refusal(const std::string& relative, const client::Error& error);
+  [[nodiscard]] Result<void> read_back(const Items& items);
+  [[nodiscard]] Result<void> find_remaining_children(const std::string& relative);
+  void mark_different(const std::string& relative, const std::string& what);
 
   MirrorSide& from_;
   MirrorSide& to_;
   MirrorLedger& ledger_;
   const std::vector<std::string> roots_;
   const bool overwrite_;
+  bool may_write_;
   int64_t newest_zxid_ = 0;
   std::vector<Step> steps_;
   std::vector<Step> removals_;
-  std::vector<std::string> unremovable_;  // for something stands below
+  std::vector<std::string> not_empty_;  // znodes whose removal failed because of a child
+  std::set<std::string> skipped_;       // Keeper's znodes that a warning has named
   size_t batch_size_ = 16;
 };
 

@@ -1,1 +1,1 @@
-ctl_sources += files('inheritance.cc', 'sequence.cc', 'snapshot.cc', 'value.cc')
+ctl_sources += files('inheritance.cc', 'keeper.cc', 'sequence.cc', 'snapshot.cc', 'value.cc')

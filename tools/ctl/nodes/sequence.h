@@ -1,33 +1,73 @@
-// The numbers of sequential names. A znode counts the children that it has ever had, and the next
-// sequential one is named by that count. No request sets it; creating a child raises it, whatever
-// becomes of the child. One thread.
+// Reads and raises sequence counters. A znode counts the children that it has ever had, and that
+// count is the number of its next sequential child.
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "tools/ctl/base/result.h"
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 
-// Beyond so many a count is left alone: it would be gigabytes of log and minutes.
-inline constexpr int64_t kCountedUpMax = 1'000'000;
-inline constexpr const char* kTooFarToCount = "that is too far to count";
+// Whether the path ends like that of a sequential znode. The alias of a Vitess tablet, such as
+// zone1-0000000100, does not count.
+[[nodiscard]] bool has_sequential_name(const std::string& path);
 
-// Raises the count of `path` to `wanted` by children that are removed in the transaction that
-// creates them, so that nobody sees one. Others may create meanwhile: their children count as well.
-// Returns where the count stands and why, if it is still lower.
-struct LowCount {
-  int64_t count = 0;
-  std::string why;
+// Whether the counter of this znode may be above zero.
+[[nodiscard]] bool has_had_children(const Stat& stat);
+
+struct CounterReading {
+  std::string path;
+  Stat stat;
+  // The caller may give a lower bound here, which shortens the search on Keeper.
+  int64_t value = 0;
+  // If this is false, `value` is only an upper bound.
+  bool is_exact = true;
+  // The server is a topod that knows counter paths.
+  bool has_counter_path = false;
 };
-[[nodiscard]] Result<std::optional<LowCount>> count_up(Znodes& znodes, const std::string& path,
-                                                       int64_t wanted);
+// Fills in the counters of znodes whose Stats were just read. A Stat alone gives only 31 bits of
+// the counter, and on Keeper not even those.
+[[nodiscard]] Result<void> read_counters(Znodes& znodes, std::span<CounterReading> readings);
 
-// The same as one transaction, where that suffices: for who raises many counts at once.
-[[nodiscard]] std::optional<client::Request> counting_request(const std::string& path,
-                                                              int64_t count, int64_t wanted);
+struct CounterGoal {
+  std::string path;
+  int64_t next = 0;          // the counter in the source
+  int64_t current = 0;       // the counter in the target
+  std::string refusal = {};  // why the counter stays low
+  // This is the czxid of the znode on which `current` was read, or -1 before the first reading.
+  int64_t czxid = -1;
+
+  [[nodiscard]] bool is_open() const { return current < next && refusal.empty(); }
+  // Describes a counter that stays low.
+  [[nodiscard]] std::string low_text() const;
+};
+
+// Raises counters. topod sets one with a single write. On other servers, and below its feature
+// level, the raiser counts up: it creates and deletes a child in transactions, and reports its
+// progress on standard error.
+class CounterRaiser {
+ public:
+  explicit CounterRaiser(const Context& context) : context_(context) {}
+
+  // Does a bounded part of the work, and updates the goals. It may be repeated after a failure.
+  [[nodiscard]] Result<void> step(Znodes& znodes, std::span<CounterGoal> goals);
+  // Repeats `step` until no goal is open.
+  [[nodiscard]] Result<void> finish(Znodes& znodes, std::span<CounterGoal> goals);
+
+ private:
+  [[nodiscard]] Result<void> count_up(Znodes& znodes, const std::vector<CounterGoal*>& goals);
+  void report_progress(const Znodes& znodes, std::span<const CounterGoal> goals);
+
+  const Context& context_;
+  int64_t counted_ = 0;
+  int64_t counting_ms_ = 0;
+  int64_t next_report_ms_ = 0;
+};
 
 }  // namespace topod::ctl

@@ -6,6 +6,8 @@
 #include "proto/jute.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/walk.h"
+#include "tools/ctl/nodes/keeper.h"
+#include "tools/ctl/nodes/sequence.h"
 
 namespace topod::ctl {
 
@@ -17,6 +19,9 @@ constexpr size_t kRequestBytes = 900'000;
 constexpr size_t kAnswerBytes = size_t{4} * 1024 * 1024;
 constexpr size_t kBytesPerRequest = 14;  // header, length of the path, flag
 constexpr size_t kBytesPerAnswer = 81;   // header, length of the data, Stat
+// Znodes with about this much data are passed on together, so that one round trip reads their
+// sequence counters.
+constexpr size_t kPassedBytes = size_t{256} * 1024;
 
 struct Tried {
   bool ok = false;
@@ -39,33 +44,26 @@ class StatChecksum {
   size_t value_ = 0;
 };
 
-// Returns nothing if the connection was lost: the request may be longer than this server accepts.
+// Returns nothing if the server lacks multiRead, or if the connection was lost: the
+// request may be longer than this server accepts.
 Result<std::optional<Tried>> read_at_once(Znodes& znodes, std::vector<Znode>& all) {
-  client::Request request{OpCode::kMultiRead, all.front().path, {}, client::Watch::kNone};
-  JuteWriter out(request.body);
-  for (const Znode& znode : all) {
-    MultiHeader{static_cast<int32_t>(OpCode::kGetData), false, -1}.write(out);
-    PathWatchRequest{znode.path, false}.write(out);
-  }
-  MultiHeader::end().write(out);
-  request.is_asked_once = true;
-  const auto reply = znodes.client().call(std::move(request));
+  if (!TRY(may_send(znodes, KeeperFeature::kMultiRead))) return std::nullopt;
+  std::vector<client::Request> reads;
+  reads.reserve(all.size());
+  for (const Znode& znode : all) reads.push_back(client::get_request(znode.path));
+  const auto reply = znodes.client().call(client::multi_get_request(reads));
   const bool is_lost = !reply && reply.error().failure == client::Failure::kConnectionLost;
-  if (is_lost) return std::nullopt;
+  if (is_lost || (!reply && reply.error().is(ErrorCode::kUnimplemented))) return std::nullopt;
   if (!reply) return tl::unexpected(reply.error());
-  JuteReader in(reply->body);
+  auto nodes = client::multi_get_results(*reply, all.size());
+  if (!nodes) return failure(ExitCode::kFailed, "the response to multiRead is malformed");
   bool same = true;
-  for (Znode& znode : all) {
-    MultiHeader header;
-    header.read(in);
-    if (static_cast<OpCode>(header.type) != OpCode::kGetData) return Tried{};  // it is gone
-    const NullableBytes data = in.read_buffer();
-    Stat stat;
-    stat.read(in);
-    if (!in.ok()) return failure(ExitCode::kFailed, "the response to multiRead is malformed");
-    same = same && has_same_shape(stat, znode.stat);
-    znode.data = data ? client::Data(std::string(*data)) : std::nullopt;
-    znode.stat = stat;
+  for (size_t i = 0; i < all.size(); ++i) {
+    auto& node = (*nodes)[i];
+    if (!node) return Tried{};  // the znode is gone
+    same = same && has_same_shape(node->stat, all[i].stat);
+    all[i].data = std::move(node->data);
+    all[i].stat = node->stat;
   }
   return Tried{same, reply->zxid};
 }
@@ -82,7 +80,7 @@ class SnapshotAttempt {
                      {.enter = [this](Znode& znode, const WalkPosition&) { return add(znode); }}));
     const Zxid zxid = znodes_.client().last_zxid();
     std::optional<Tried> tried;
-    if (fits_one_request()) tried = TRY(read_at_once(znodes_, held_));
+    if (fits_one_request() && !held_.empty()) tried = TRY(read_at_once(znodes_, held_));
     if (!tried) tried = Tried{is_steady_ && TRY(is_unchanged(root)), zxid};
     TRY(pass_on());
     return tried->ok ? *tried : Tried{false, zxid};
@@ -95,15 +93,27 @@ class SnapshotAttempt {
 
   Result<void> add(Znode& znode) {
     checksum_.add(znode);
+    if (znodes_.client().is_keeper() && is_within(znode.path, kKeeperPath)) return {};
     is_steady_ = is_steady_ && znode.steady;
     has_steady_shape_ = has_steady_shape_ && znode.steady_shape;
     request_bytes_ += znode.path.size() + kBytesPerRequest;
     answer_bytes_ += (znode.data ? znode.data->size() : 0) + kBytesPerAnswer;
     held_.push_back(std::move(znode));
-    return fits_one_request() ? Result<void>() : pass_on();
+    const bool has_batch = request_bytes_ + answer_bytes_ >= passed_bytes_ + kPassedBytes;
+    return has_batch && !fits_one_request() ? pass_on() : Result<void>();
   }
 
   Result<void> pass_on() {
+    passed_bytes_ = request_bytes_ + answer_bytes_;
+    std::vector<CounterReading> readings;
+    for (const Znode& znode : held_) {
+      if (has_had_children(znode.stat)) readings.push_back({znode.path, znode.stat});
+    }
+    TRY(read_counters(znodes_, readings));
+    auto reading = readings.begin();
+    for (Znode& znode : held_) {
+      if (has_had_children(znode.stat)) znode.counter = (reading++)->value;
+    }
     for (Znode& znode : std::exchange(held_, {})) TRY(sink_.add(std::move(znode)));
     return {};
   }
@@ -124,6 +134,7 @@ class SnapshotAttempt {
   StatChecksum checksum_;
   size_t request_bytes_ = 0;
   size_t answer_bytes_ = 0;
+  size_t passed_bytes_ = 0;
   bool is_steady_ = true;
   bool has_steady_shape_ = true;
 };

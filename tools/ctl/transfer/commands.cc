@@ -9,6 +9,7 @@
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
+#include "tools/ctl/transfer/etcd_export.h"
 #include "tools/ctl/transfer/importer.h"
 #include "tools/ctl/transfer/source.h"
 
@@ -162,6 +163,14 @@ Result<Exported> read_side(Context& context, const std::string& word) {
   return read_source(context, source, true);
 }
 
+// Keys from etcd are compared at their own paths, if the other side includes those.
+void align_keys(Exported& keys, const Exported& other) {
+  if (keys.is_from_etcd && is_below(keys.root, other.root) &&
+      other.nodes.contains(relative_to_root(other.root, keys.root))) {
+    widen_to_prefix(keys, other.root);
+  }
+}
+
 // Returns the left and the right side. With --at or --from, the left one is in the past tree.
 Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOptions& options) {
   Source source = parse_source(options.left);
@@ -176,6 +185,8 @@ Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOpt
     TRY(check_cell(context, source, parse_source(options.right)));
     Exported left = TRY(read_side(context, options.left));
     Exported right = TRY(read_side(context, options.right));
+    align_keys(left, right);
+    align_keys(right, left);
     return std::pair(std::move(left), std::move(right));
   }
   context.route_by(source.path);

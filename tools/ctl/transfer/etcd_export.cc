@@ -87,6 +87,7 @@ Result<Exported> from_etcd_export(const Json& json, const std::string& name) {
   auto keys = TRY(keys_in(json, name));
   const std::string root = common_path(keys);
   Exported result;
+  result.is_from_etcd = true;
   result.root = root.empty() ? "/" : root;
   for (auto& [key, node] : keys) {
     if (node.is_ephemeral) continue;
@@ -99,6 +100,14 @@ Result<Exported> from_etcd_export(const Json& json, const std::string& name) {
     if (node.is_ephemeral) result.nodes.emplace(key.substr(root.size()), std::move(node));
   }
   return result;
+}
+
+void widen_to_prefix(Exported& exported, const std::string& prefix) {
+  const std::string between = relative_to_root(prefix, std::exchange(exported.root, prefix));
+  for (auto& [relative, node] : std::exchange(exported.nodes, {})) {
+    exported.nodes.emplace(between + relative, std::move(node));
+  }
+  add_directories_above(between, exported.nodes);
 }
 
 }  // namespace topod::ctl

@@ -15,4 +15,8 @@ namespace topod::ctl {
 // itself gets a znode without data. Keys with a lease, such as locks, are ephemeral.
 [[nodiscard]] Result<Exported> from_etcd_export(const Json& json, const std::string& name);
 
+// Makes an ancestor of the root the new root. The keys keep their paths. etcdctl does not print the
+// prefix that it was given, which may be shorter than the path that all keys share.
+void widen_to_prefix(Exported& exported, const std::string& prefix);
+
 }  // namespace topod::ctl

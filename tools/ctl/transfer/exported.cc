@@ -49,7 +49,7 @@ ExportedNode exported_node(Znode& znode) {
   return {.data = std::move(znode.data),
           .acls = std::move(znode.acls),
           .is_ephemeral = znode.stat.ephemeral_owner != 0,
-          .children_created = children_created(znode.stat),
+          .children_created = znode.counter.value_or(children_created(znode.stat)),
           .stat = znode.stat};
 }
 
@@ -67,6 +67,7 @@ Json node_json(const std::string& relative, const ExportedNode& node) {
   if (node.is_ephemeral) json["ephemeral"] = true;
   json["acl"] = acls_json(node.acls);
   json["stat"] = stat_json(node.stat);
+  if (node.children_created != children_created(node.stat)) json["counter"] = node.children_created;
   return json;
 }
 
@@ -99,6 +100,13 @@ Result<ExportedNode> node_in(const Json& json, const std::string& directory,
   node.acls = TRY(acls_in(node.has_acls ? json["acl"] : Json::array({"world:anyone:cdrwa"})));
   if (json.contains("stat")) node.stat = stat_in(json["stat"]);
   node.children_created = children_created(node.stat);
+  if (json.contains("counter")) {
+    const Json& counter = json["counter"];
+    if (!counter.is_number_unsigned() || counter.get<uint64_t>() > uint64_t{INT64_MAX}) {
+      return failure(ExitCode::kUsage, "\"counter\" must be a whole number that is not negative");
+    }
+    node.children_created = counter;
+  }
   node.is_ephemeral = json.contains("ephemeral") && json["ephemeral"] == true;
   return node;
 }

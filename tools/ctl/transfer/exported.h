@@ -6,7 +6,8 @@
 //                     /a/b lie in DIR/data/a/b/@data, to be looked at, changed and kept in git
 //
 // Each znode: "path" relative to the root ("" is the root), "encoding" and "value" (see value.h),
-// "acl", "ephemeral" if it is, "stat". Plain values; errors name the file and the znode.
+// "acl", "ephemeral" if it is, "stat", and "counter" if the Stat does not give the sequence
+// counter. Plain values; errors name the file and the znode.
 #pragma once
 
 #include <map>
@@ -45,6 +46,7 @@ struct Exported {
   bool is_backup = false;                     // which has the ACLs as they are stored
   std::map<std::string, ExportedNode> nodes;  // by path relative to the root, "" for the root
   state::ClusterIdentity cluster = {};        // only a backup names it
+  bool is_from_etcd = false;
 };
 
 [[nodiscard]] Exported exported(Subtree subtree);

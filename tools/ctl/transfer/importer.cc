@@ -6,7 +6,6 @@
 #include <span>
 
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
 
@@ -37,7 +36,7 @@ client::Request request_of(const ImportStep& step, const Exported& wanted, const
     options.ttl_ms = *node.ttl_ms;
   }
   options.acls = step.acls_come_later ? meanwhile : node.acls;
-  return client::create_request(step.path, data, options);
+  return client::without_stat(client::create_request(step.path, data, options));
 }
 
 // Steps of a batch are under way together. Nothing is removed before all that is new is there.
@@ -52,7 +51,7 @@ size_t end_of_batch(const std::vector<ImportStep>& steps, size_t begin) {
 }
 
 // Whose next sequential child would get a lower number than in the export.
-std::map<std::string, ImportCount> low_counts(const Exported& wanted, const Exported& there,
+std::map<std::string, CounterGoal> low_counts(const Exported& wanted, const Exported& there,
                                               const std::string& target) {
   std::map<std::string, int64_t> counts;  // once all that is missing has been created
   std::set<std::string> parents;
@@ -62,7 +61,7 @@ std::map<std::string, ImportCount> low_counts(const Exported& wanted, const Expo
     parents.insert(relative_parent(relative));
     if (!there.nodes.contains(relative)) ++counts[relative_parent(relative)];
   }
-  std::map<std::string, ImportCount> low;
+  std::map<std::string, CounterGoal> low;
   for (const auto& [relative, node] : wanted.nodes) {
     // A server removes an empty container that ever had a child.
     const bool would_go = node.is_container && !parents.contains(relative);
@@ -122,7 +121,7 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
                        const ImportOptions& options) {
   ImportPlan plan;
   std::vector<ImportStep> acls;
-  const std::map<std::string, ImportCount> counts = low_counts(wanted, there, target);
+  const std::map<std::string, CounterGoal> counts = low_counts(wanted, there, target);
   for (const auto& [relative, count] : counts) plan.counts.push_back(count);
   for (const auto& [relative, node] : wanted.nodes) {
     if (node.is_ephemeral) {
@@ -195,7 +194,7 @@ Table plan_table(const ImportPlan& plan) {
   for (const ImportStep& step : plan.steps) table.add({name_of(step.kind), step.path});
   for (const std::string& path : plan.conflicts) table.add({Cell("conflict", Colour::kBad), path});
   for (const std::string& path : plan.kept) table.add({"keep", path});
-  for (const ImportCount& count : plan.counts) table.add({"count", count.path});
+  for (const CounterGoal& count : plan.counts) table.add({"count", count.path});
   return table;
 }
 
@@ -207,7 +206,7 @@ Json plan_json(const ImportPlan& plan, bool done) {
     json["steps"].push_back({{"step", name_of(step.kind)}, {"path", step.path}});
   }
   json["counts"] = Json::array();
-  for (const ImportCount& count : plan.counts) {
+  for (const CounterGoal& count : plan.counts) {
     json["counts"].push_back({{"path", count.path}, {"next", count.next}});
   }
   json["conflicts"] = plan.conflicts;
@@ -215,13 +214,6 @@ Json plan_json(const ImportPlan& plan, bool done) {
   json["ephemeralsLeftOut"] = plan.ephemerals;
   json["kept"] = plan.kept;
   return json;
-}
-
-std::string low_count_text(const ImportCount& count, const std::string& why) {
-  return count.path + ": the next sequential child gets number " + std::to_string(count.before) +
-         ", but in the source it is " + std::to_string(count.next) + ": " + why +
-         ". New children will sort before existing ones, and a name that already exists fails "
-         "with NodeExists";
 }
 
 Result<Exported> read_target(Znodes& znodes, const std::string& target) {
@@ -271,15 +263,6 @@ Result<void> make_parents(Znodes& znodes, const std::string& path, const Acls& a
   return {};
 }
 
-Result<std::vector<ImportLeft>> count_all_up(Znodes& znodes, const ImportPlan& plan) {
-  std::vector<ImportLeft> left;
-  for (const ImportCount& count : plan.counts) {
-    const auto low = TRY(count_up(znodes, count.path, count.next));
-    if (low) left.push_back({{count.path, count.next, low->count}, low->why});
-  }
-  return left;
-}
-
 // A znode that was deleted and created again can have the planned version, and no write can be
 // made conditional on a czxid. Checking before each batch leaves a window of one batch.
 Result<void> refuse_replaced(Znodes& znodes, std::span<const ImportStep> steps) {
@@ -324,9 +307,9 @@ Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& 
 
 }  // namespace
 
-Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
-                                        const Exported& wanted, const Acls& above,
-                                        const std::string& advice) {
+Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
+                                         const ImportPlan& plan, const Exported& wanted,
+                                         const Acls& above, const std::string& advice) {
   TRY(must_fit(znodes, plan, wanted));
   if (!plan.steps.empty()) {
     TRY(make_parents(znodes, std::string(parent_of(plan.steps.front().path)), above));
@@ -340,9 +323,19 @@ Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
   };
   // ACLs come last, because they may forbid the other steps.
   TRY(take_steps(znodes, plan, wanted, 0, middle).map_error(incomplete));
-  auto left = TRY(count_all_up(znodes, plan).map_error(incomplete));
+  std::vector<CounterGoal> goals = plan.counts;
+  TRY(CounterRaiser(context).finish(znodes, goals).map_error(incomplete));
   TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()).map_error(incomplete));
-  return left;
+  std::erase_if(goals, [](const CounterGoal& goal) { return goal.current >= goal.next; });
+  return goals;
+}
+
+Result<void> refuse_low_counters(const Context& context, const std::vector<CounterGoal>& low) {
+  if (low.empty()) return {};
+  for (const CounterGoal& goal : low) context.warn(goal.low_text());
+  return failure(ExitCode::kFindings,
+                 "the znodes were written, but " + count_text(low.size(), "sequence counter") +
+                     " stayed low. Remove the cause, and run the same command again");
 }
 
 Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan, const Exported& wanted) {

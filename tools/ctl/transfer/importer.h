@@ -11,6 +11,7 @@
 
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
+#include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
@@ -36,16 +37,9 @@ struct ImportOptions {
   std::set<std::pair<std::string, std::string>> identities = {};  // scheme and id
 };
 
-// A znode whose next sequential child would get a lower number than in the export.
-struct ImportCount {
-  std::string path;
-  int64_t next = 0;    // in the export
-  int64_t before = 0;  // on the server, once the steps are done
-};
-
 struct ImportPlan {
   std::vector<ImportStep> steps;       // in the order in which they can be done
-  std::vector<ImportCount> counts;     // to be raised
+  std::vector<CounterGoal> counts;     // to be raised
   std::vector<std::string> conflicts;  // paths that would have to be overwritten
   size_t unchanged = 0;
   size_t ephemerals = 0;          // left out
@@ -70,8 +64,6 @@ void make_leased_parents_directories(Exported& wanted, const Exported& there, bo
 
 [[nodiscard]] Table plan_table(const ImportPlan& plan);
 [[nodiscard]] Json plan_json(const ImportPlan& plan, bool done);
-// The warning for a sequence counter that stays lower than in the source.
-[[nodiscard]] std::string low_count_text(const ImportCount& count, const std::string& why);
 
 // What is below `target`; nothing if it does not exist.
 [[nodiscard]] Result<Exported> read_target(Znodes& znodes, const std::string& target);
@@ -80,15 +72,15 @@ void make_leased_parents_directories(Exported& wanted, const Exported& there, bo
 // them, which for the root is `above`.
 void take_acls_of_place(Exported& wanted, const Exported& there, const Acls& above);
 
-// What could not be counted up, and why.
-struct ImportLeft {
-  ImportCount count;
-  std::string why;
-};
-// `above` protects what is missing above the target. `advice` says how to continue after a failure.
-[[nodiscard]] Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
-                                                      const Exported& wanted, const Acls& above,
-                                                      const std::string& advice);
+// Carries out the plan, and returns the counters that stay low. `above` protects what is missing
+// above the target. `advice` says how to continue after a failure.
+[[nodiscard]] Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
+                                                       const ImportPlan& plan,
+                                                       const Exported& wanted, const Acls& above,
+                                                       const std::string& advice);
+// Warns of each counter that stays low, and fails if there is one.
+[[nodiscard]] Result<void> refuse_low_counters(const Context& context,
+                                               const std::vector<CounterGoal>& low);
 // Runs the steps as one transaction, and leaves the counters alone. Returns false, and does
 // nothing, if they do not fit into one.
 [[nodiscard]] Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan,

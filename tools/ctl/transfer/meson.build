@@ -7,6 +7,7 @@ ctl_sources += files(
   'importer.cc',
   'later_data.cc',
   'new_data_dir.cc',
+  'omissions.cc',
   'restore.cc',
   'source.cc',
   'spool.cc',

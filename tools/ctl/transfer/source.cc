@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/cli/connect_string.h"
 
 namespace topod::ctl {
 
@@ -42,8 +43,29 @@ Source parse_source(std::string_view word) {
   return {Source::Kind::kNamed, std::string(before.substr(0, before.size() - 1)), path};
 }
 
+Result<Source> parse_servers(Context& context, const std::string& word) {
+  const ConnectString parsed = TRY(parse_connect_string(word, "the list of servers"));
+  if (parsed.needs_tls) {
+    const auto tls = TRY(context.tls());
+    if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
+  }
+  return Source{Source::Kind::kServers, parsed.servers,
+                parsed.chroot.empty() ? "/" : parsed.chroot};
+}
+
+bool is_url(std::string_view word) {
+  const size_t scheme_end = word.find("://");
+  return scheme_end < word.find('/') && !word.starts_with("file:");
+}
+
 Result<Source> find_source(Context& context, const std::string& word) {
   Source source = parse_source(word);
+  const size_t slash = word.find('/');
+  std::error_code hidden;
+  const bool lists_hosts = source.kind == Source::Kind::kFile && !word.starts_with("file:") &&
+                           slash != std::string::npos && word.find(',') < slash &&
+                           !std::filesystem::exists(word.substr(0, slash), hidden);
+  if (lists_hosts || is_url(word)) return parse_servers(context, word);
   if (source.kind == Source::Kind::kNamed && source.path.empty()) {
     source.path = TRY(context.named(source.servers)).root;
   }

@@ -2,6 +2,7 @@
 //
 //   /vitess/global                       on the servers of this command
 //   host:2181,host:2181/vitess/global    on these servers
+//   host,host/vitess, zk://host/vitess   the same, on port 2181
 //   production:/vitess/global            on the servers of a toposphere of the configuration file
 //   zone1:/vitess/zone1                  on those of a cell of the global topology
 //   zone1:                               the same, as its topology lies there
@@ -28,6 +29,9 @@ struct Source {
 [[nodiscard]] Source parse_source(std::string_view word);
 // The same with a path, for which its servers may have to be asked.
 [[nodiscard]] Result<Source> find_source(Context& context, const std::string& word);
+// Parses any form that --servers accepts. The chroot becomes the path.
+[[nodiscard]] Result<Source> parse_servers(Context& context, const std::string& word);
+[[nodiscard]] bool is_url(std::string_view word);
 
 // --cell would have no effect if both places name their servers.
 [[nodiscard]] Result<void> check_cell(const Context& context, const Source& one,

@@ -125,7 +125,7 @@ TEST(Import, SetsAnAclThatForbidsChildrenWhenTheyAreThere) {
 std::vector<std::string> counted(const ImportPlan& plan) {
   std::vector<std::string> texts;
   for (const auto& count : plan.counts) {
-    texts.push_back(count.path + " " + std::to_string(count.before) + "-" +
+    texts.push_back(count.path + " " + std::to_string(count.current) + "-" +
                     std::to_string(count.next));
   }
   return texts;
