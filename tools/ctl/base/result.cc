@@ -46,6 +46,10 @@ std::string sentence_of(const client::Error& error) {
   if (error.failure == client::Failure::kAuthenticationFailed) {
     return error.detail.empty() ? "the servers do not accept these credentials" : error.detail;
   }
+  if (error.op == OpCode::kCreateTtl && error.is(ErrorCode::kUnimplemented)) {
+    return path +
+           "TTL nodes are disabled (Unimplemented): set extendedTypesEnabled=true on the servers";
+  }
   switch (error.code) {
     case ErrorCode::kNoNode: return path + "there is no such znode";
     case ErrorCode::kNoAuth:

@@ -40,6 +40,7 @@ struct Znode {
   bool steady_shape = true;
   // The sequence counter, if it was read apart from the Stat.
   std::optional<int64_t> counter = {};
+  bool is_counter_exact = true;  // otherwise it is an upper bound
 };
 
 // How many children it has ever had, as ZooKeeper and topod show it: cversion counts creations and

@@ -223,11 +223,13 @@ class UndoTargets::Planner {
                                 !is_persistent(*newest);
     if (has_same_content(now, before) &&
         (!has_wrong_kind || (!before->data && !now->is_ephemeral))) {
-      // An interrupted undo may have created the znode without its sequence counter.
-      if (now != nullptr && after == nullptr && !now->is_ephemeral && !before->is_container &&
+      // A client or an interrupted undo may have created the znode again, with a new counter.
+      if (now != nullptr && !now->is_ephemeral &&
           now->children_created < before->children_created) {
-        plan_.wanted.nodes[relative_of(path)] = plan_.there.nodes[relative_of(path)] = *now;
-        plan_.wanted.nodes[relative_of(path)].children_created = before->children_created;
+        plan_.there.nodes[relative_of(path)] = *now;
+        ExportedNode& wanted = plan_.wanted.nodes[relative_of(path)] = *now;
+        wanted.children_created = before->children_created;
+        wanted.is_container = before->is_container;
       }
       return;
     }

@@ -13,6 +13,7 @@
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/mirror/cut_over.h"
+#include "tools/ctl/mirror/guards.h"
 #include "tools/ctl/mirror/mirror.h"
 #include "tools/ctl/mirror/side.h"
 #include "tools/ctl/nodes/inheritance.h"
@@ -81,44 +82,6 @@ std::vector<std::string> roots_of(const MirrorCommandOptions& options) {
   return roots;
 }
 
-Result<void> must_be_two(MirrorSide& from, MirrorSide& to) {
-  const auto source = TRY(from.connect());
-  const auto target = TRY(to.connect());
-  if (source != target) return {};
-  return failure(ExitCode::kUsage, from.name() + " and " + to.name() +
-                                       " are the same servers: use topoctl copy instead");
-}
-
-Result<void> must_be_client_data(const MirrorSide& side, const std::vector<std::string>& roots) {
-  for (const std::string& root : roots) {
-    if (!side.belongs_to_servers(side.path_of(root))) continue;
-    return failure(ExitCode::kUsage, side.name() + ": " + side.path_of(root) +
-                                         " belongs to the servers, and cannot be mirrored");
-  }
-  return {};
-}
-
-// Swapped arguments, or a source that was set up anew, would empty TO.
-Result<void> must_not_empty(MirrorSide& from, MirrorSide& to,
-                            const std::vector<std::string>& roots) {
-  const auto sources = TRY(from.stats(roots));
-  const auto targets = TRY(to.stats(roots));
-  bool has_source = false;
-  bool has_target = false;
-  for (size_t i = 0; i < roots.size(); ++i) {
-    const auto& source = sources[i];
-    const auto& target = targets[i];
-    has_source = has_source || (source && from.has_any_below(roots[i], *source));
-    has_target = has_target || (target && to.has_any_below(roots[i], *target));
-  }
-  if (!has_source && has_target) {
-    return failure(ExitCode::kConflict, from.name() + " is empty at that path, but " + to.name() +
-                                            " is not: nothing was removed. Check the source. " +
-                                            "To empty TO on purpose, use topoctl rm");
-  }
-  return {};
-}
-
 // What is missing above the roots. It is protected as what it stands in.
 Result<void> make_what_is_above(Context& context, MirrorSide& to,
                                 const std::vector<std::string>& roots) {
@@ -174,7 +137,8 @@ class MirrorRun {
   bool is_comparing_ = false;
   int64_t reported_ms_ = client::monotonic_ms();
   int64_t reported_written_ = 0;
-  int64_t trouble_since_ms_ = 0;  // 0: there is none
+  int64_t trouble_since_ms_ = 0;
+  std::string trouble_;
   bool is_trouble_told_ = false;
 };
 
@@ -187,10 +151,13 @@ Result<void> MirrorRun::check() {
   }
   if (mirror_.ledger().differences() == 0 || options_.overwrite) return {};
   mirror_.ledger().end_of_period();
+  const char* advice = mirror_.ledger().stats().kept == 0
+                           ? "Remove the causes above, and start again"
+                           : "`topoctl diff` shows the details. Use --overwrite to replace what "
+                             "differs, also when you restart a mirror";
   return failure(ExitCode::kConflict,
-                 std::to_string(mirror_.ledger().differences()) + " znodes of " + to_.name() +
-                     " differ from the source; nothing was done. `topoctl diff` shows them. Use "
-                     "--overwrite to replace them, also when you restart a mirror");
+                 fmt::format("{} has {} from the source; nothing was done. {}", to_.name(),
+                             count_text(mirror_.ledger().differences(), "difference"), advice));
 }
 
 Result<int> MirrorRun::follow() {
@@ -241,7 +208,7 @@ std::optional<int> MirrorRun::take_signal() {
 
 void MirrorRun::trouble(const std::string& what) {
   const int64_t now_ms = client::monotonic_ms();
-  if (trouble_since_ms_ == 0) trouble_since_ms_ = now_ms;
+  if (std::exchange(trouble_, what).empty()) trouble_since_ms_ = now_ms;
   if (is_trouble_told_ || now_ms < trouble_since_ms_ + kTroubleMs) return;
   is_trouble_told_ = true;
   context_.warn(what + "; retrying");
@@ -250,7 +217,7 @@ void MirrorRun::trouble(const std::string& what) {
 void MirrorRun::no_trouble() {
   if (is_trouble_told_) context_.warn("both sides are reachable again");
   is_trouble_told_ = false;
-  trouble_since_ms_ = 0;
+  trouble_.clear();
 }
 
 // ---- what it tells -----------------------------------------------------------------------------
@@ -314,12 +281,13 @@ void MirrorRun::report_comparison() {
 // ---- cut-over ----------------------------------------------------------------------------------
 
 void MirrorRun::want_cut_over() {
+  mirror_.ledger().stats().reaped = 0;
   cut_over_.emplace(mirror_, from_, to_, static_cast<int64_t>(options_.timeout_s * kSecond));
 }
 
 Result<bool> MirrorRun::advance_cut_over() {
   if (!cut_over_) return false;
-  const auto outcome = cut_over_->advance(trouble_since_ms_ == 0);
+  const auto outcome = cut_over_->advance(trouble_);
   if (!outcome) {
     if (options_.cut_over)
       return failure(outcome.error().code, "not cut over: " + outcome.error().what);
@@ -332,8 +300,14 @@ Result<bool> MirrorRun::advance_cut_over() {
   const MirrorLedger& ledger = mirror_.ledger();
   if (ledger.differences() > 0) {
     return failure(ExitCode::kFindings,
-                   fmt::format("not cut over: {} znodes differ, for example {}",
-                               ledger.differences(), ledger.first_difference()));
+                   "not cut over: " + count_text(ledger.differences(), "difference") +
+                       ", for example " + ledger.first_difference());
+  }
+  if (const int64_t reaped = mirror_.ledger().stats().reaped; reaped > 0) {
+    context_.warn(count_text(static_cast<size_t>(reaped), "empty parent znode") +
+                  " disappeared from " + from_.name() +
+                  " during the cut-over. That is normal for containers; otherwise a client still "
+                  "deletes there");
   }
   report_equal(*zxid);
   return true;
@@ -356,8 +330,8 @@ void MirrorRun::report_equal(Zxid zxid) {
                                 {"zxid", hex_number(zxid.value())},
                                 {"notCarriedOver", omissions.json()}});
   }
-  out.print_line(fmt::format("{} equals {}: {} znodes, as of its zxid {}", to_.name(), from_.name(),
-                             znodes, hex_number(zxid.value())));
+  out.print_line(fmt::format("{} equals {}: {} znodes, as of its zxid {}", options_.to,
+                             options_.from, znodes, hex_number(zxid.value())));
   out.flush();
   context_.warn(omissions.text());
 }
@@ -366,11 +340,8 @@ Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
   auto from = TRY(MirrorSide::parse(context, options.from));
   auto to = TRY(MirrorSide::parse(context, options.to));
   TRY(check_cell(context, from.source(), to.source()));
-  TRY(must_be_two(from, to));
   const std::vector<std::string> roots = roots_of(options);
-  TRY(must_be_client_data(from, roots));
-  TRY(must_be_client_data(to, roots));
-  if (options.overwrite) TRY(must_not_empty(from, to, roots));
+  TRY(check_mirror_sides(from, to, roots, options.overwrite));
   MirrorOptions settings{.roots = roots, .overwrite = options.overwrite, .polls = options.poll};
   if (options.look_every_s > 0) {
     settings.scan_every_ms = static_cast<int64_t>(options.look_every_s * kSecond);

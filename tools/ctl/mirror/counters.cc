@@ -44,7 +44,10 @@ Result<void> MirrorCounters::read_some(std::optional<int64_t> polled_ms) {
     const MirrorLedger::Entry* const entry = ledger_.find(batch[i]);
     const auto& stat = stats[i];
     if (entry == nullptr || !stat || is_left_out(*stat)) continue;
-    is_as_scanned = is_as_scanned && entry->from_created == children_created(*stat);
+    if (polled_ms && entry->from_created != children_created(*stat)) {
+      is_as_scanned = false;
+      ledger_.note_client_write(from_.name(), from_.path_of(batch[i]));
+    }
     readings.push_back({from_.path_of(batch[i]), *stat, entry->counter});
     goals.push_back(
         {.path = to_.path_of(batch[i]), .current = entry->counter, .czxid = entry->to_czxid});

@@ -16,13 +16,15 @@ CutOver::CutOver(Mirror& mirror, MirrorSide& from, MirrorSide& to, int64_t timeo
       timeout_ms_(timeout_ms),
       deadline_ms_(client::monotonic_ms() + timeout_ms) {}
 
-Result<std::optional<Zxid>> CutOver::advance(bool is_reachable) {
+Result<std::optional<Zxid>> CutOver::advance(const std::string& trouble) {
+  const bool is_reachable = trouble.empty();
   const int64_t now_ms = client::monotonic_ms();
   if (is_reachable && !mirror_.behind_ms()) deadline_ms_ = now_ms + timeout_ms_;
   const bool is_interrupted = !is_reachable || mirror_.has_gap();
   if (is_interrupted && now_ms > deadline_ms_) {
-    return failure(ExitCode::kUnreachable,
-                   from_.name() + " or " + to_.name() + " could not be reached in time");
+    return failure(
+        ExitCode::kUnreachable,
+        is_reachable ? "the connection to " + from_.name() + " was interrupted" : trouble);
   }
   const MirrorLedger::ClientWrite& write = mirror_.ledger().last_client_write();
   if (write.noticed_ms > deadline_ms_) {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/mirror/mirror.h"
@@ -19,9 +20,10 @@ class CutOver {
   // The timeout does not run while the first copy makes progress.
   CutOver(Mirror& mirror, MirrorSide& from, MirrorSide& to, int64_t timeout_ms);
 
-  // Must be called after each step of the mirror, which did or did not reach both sides. Returns
-  // the source's zxid once the ledger lists all differences, and fails after the timeout.
-  [[nodiscard]] Result<std::optional<Zxid>> advance(bool is_reachable);
+  // Must be called after each step of the mirror. `trouble` says why that step did not reach a
+  // side, or is empty. Returns the source's zxid once the ledger lists all differences, and fails
+  // after the timeout.
+  [[nodiscard]] Result<std::optional<Zxid>> advance(const std::string& trouble);
 
  private:
   enum class Phase { kStarting, kAwaitingQuiet, kScanning, kRaisingCounters, kConfirming };

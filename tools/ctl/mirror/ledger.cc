@@ -25,6 +25,16 @@ void MirrorLedger::forget(const std::string& relative) {
   entries_.erase(relative);
 }
 
+bool MirrorLedger::has_below(const std::string& relative) const {
+  const auto below = entries_.lower_bound(relative + "/");
+  return below != entries_.end() && below->first.starts_with(relative + "/");
+}
+
+bool MirrorLedger::may_be_empty_container(const std::string& relative) {
+  const Entry* const entry = find(relative);
+  return entry != nullptr && entry->may_be_reaped() && !has_below(relative);
+}
+
 void MirrorLedger::need_comparison(Entry& entry) {
   if (!entry.needs_comparison) ++uncompared_;
   entry.needs_comparison = true;

@@ -38,6 +38,7 @@ class MirrorLedger {
     State state = State::kEqual;
     bool is_in_source : 1 = false;
     bool has_had_children : 1 = false;
+    bool has_data : 1 = false;
     bool has_short_data : 1 = false;
     // The target's content must be read and compared.
     bool needs_comparison : 1 = false;
@@ -48,6 +49,9 @@ class MirrorLedger {
     int64_t counter = 0;
 
     [[nodiscard]] bool is_settled() const { return state == State::kEqual && !needs_comparison; }
+    // No read identifies a container. Those of the usual recipes have no data, and a server reaps
+    // one only after it has had children.
+    [[nodiscard]] bool may_be_reaped() const { return has_had_children && !has_data; }
     [[nodiscard]] bool matches_source(const Stat& stat) const {
       return is_in_source && stat.mzxid == from_mzxid && stat.aversion == from_aversion;
     }
@@ -59,6 +63,8 @@ class MirrorLedger {
     int64_t written = 0;    // writes to the target
     int64_t differing = 0;  // unexpected differences since the last full comparison began
     int64_t replaced = 0;   // changes of other clients that were overwritten
+    int64_t kept = 0;       // changes of other clients that were not
+    int64_t reaped = 0;     // deletions in the source that were attributed to its servers
   };
   // A change on either side which shows that a client still writes there.
   struct ClientWrite {
@@ -75,6 +81,9 @@ class MirrorLedger {
   // Adds the entry if necessary. The current scans count the znode as found.
   [[nodiscard]] Entry& add(const std::string& relative);
   void forget(const std::string& relative);
+  [[nodiscard]] bool has_below(const std::string& relative) const;
+  // Whether the source's servers may have deleted this znode as an empty container.
+  [[nodiscard]] bool may_be_empty_container(const std::string& relative);
   // Returns the number of a new scan. Earlier scans have lower numbers.
   [[nodiscard]] uint32_t begin_scan() { return ++scan_; }
 

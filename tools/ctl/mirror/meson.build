@@ -1,6 +1,7 @@
 ctl_sources += files(
   'counters.cc',
   'cut_over.cc',
+  'guards.cc',
   'ledger.cc',
   'mirror.cc',
   'scan.cc',

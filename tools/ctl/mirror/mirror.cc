@@ -121,14 +121,13 @@ Result<void> Mirror::must_not_have_lost_data(int64_t zxid) {
   for (size_t i = 0; i < stats.size(); ++i) {
     const std::string& root = options_.roots[i];
     const auto& stat = stats[i];
+    if (!stat && ledger_.may_be_empty_container(root)) continue;
     if (!stat) {
       return failure(ExitCode::kNotFound,
                      from_.name() + ": there is no znode " + from_.path_of(root) + kept);
     }
     // The first time, what is known are the znodes of TO.
-    const auto below = ledger_.znodes().lower_bound(root + "/");
-    const bool had_some = below != ledger_.znodes().end() && below->first.starts_with(root + "/");
-    if (session_ > 0 && had_some && !from_.has_any_below(root, *stat)) {
+    if (session_ > 0 && ledger_.has_below(root) && !from_.has_any_below(root, *stat)) {
       return failure(ExitCode::kFailed, from_.name() + ": " + from_.path_of(root) +
                                             " is empty after reconnecting but was not before, so "
                                             "the source may have lost its data" +

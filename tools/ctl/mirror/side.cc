@@ -27,7 +27,8 @@ Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) 
   if (const std::string trouble = path_trouble(source.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, word + ": " + trouble);
   }
-  return MirrorSide(context, std::move(source), word);
+  std::string name = source.kind == Source::Kind::kNamed && !has_path ? source.servers : word;
+  return MirrorSide(context, std::move(source), std::move(name));
 }
 
 Result<Znodes*> MirrorSide::connected() {
@@ -43,12 +44,15 @@ Result<Znodes*> MirrorSide::connect() {
     context_->connections().drop(*znodes_);
     znodes_ = nullptr;
   }
-  const auto opened = ctl::connect(*context_, source_);
-  if (!opened && sessions_ == 0 && opened.error().code == ExitCode::kUnreachable &&
-      name_.find_first_of(":,./") == std::string::npos) {
-    return failure(ExitCode::kUsage, name_ + " names no servers that answer (" +
-                                         opened.error().what + "). For a context, write " + name_ +
-                                         ":");
+  auto opened = ctl::connect(*context_, source_);
+  if (!opened && sessions_ == 0 && source_.kind == Source::Kind::kServers) {
+    Failure& why = opened.error();
+    if (why.code == ExitCode::kUnreachable && name_.find_first_of(":,./") == std::string::npos) {
+      return failure(ExitCode::kUsage, name_ + " names no servers that answer (" + why.what +
+                                           "). For a context, write " + name_ + ":");
+    }
+    if (context_->tls().value_or(nullptr))
+      why.what += ". If only one side uses TLS, give each side a context";
   }
   znodes_ = TRY(named(opened));
   is_keeper_ = znodes_->client().is_keeper();

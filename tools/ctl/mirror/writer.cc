@@ -98,7 +98,7 @@ bool MirrorWriter::is_mirrored(const std::string& relative, const Content& conte
   if (is_left_out(content.stat) || from_.belongs_to_servers(from_.path_of(relative))) return false;
   const std::string path = to_.path_of(relative);
   if (!announces_keeper(path)) return true;
-  if (skipped_.insert(path).second) ledger_.warn(skipped_announcement_text(path));
+  warn_once(skipped_announcement_text(path));
   return false;
 }
 
@@ -124,6 +124,12 @@ Result<void> MirrorWriter::read_target(Items& items) {
 
 Result<void> MirrorWriter::plan(const std::string& relative, Item& item) {
   if (!item.from) {
+    if (is_root(relative) && ledger_.may_be_empty_container(relative)) {
+      warn_once(from_.name() + ": " + from_.path_of(relative) +
+                " is gone, probably as an empty container. It stays in " + to_.name());
+      ledger_.mark_equal(relative);
+      return {};
+    }
     if (is_root(relative)) {
       return failure(ExitCode::kNotFound, from_.name() + ": there is no znode " +
                                               from_.path_of(relative) +
@@ -152,6 +158,7 @@ void MirrorWriter::plan_copy(const std::string& relative, Item& item) {
   const bool has_changed = !before.matches_source(stat);
   if (has_changed) ledger_.note_client_write(from_.name(), from_.path_of(relative));
   entry.is_in_source = true;
+  entry.has_data = stat.data_length > 0;
   entry.has_short_data = stat.data_length <= kShortDataBytes;
   entry.from_mzxid = stat.mzxid;
   entry.from_version = stat.version;
@@ -183,10 +190,8 @@ void MirrorWriter::plan_repair(const std::string& relative, Item& item, Entry& e
   const bool is_equivalent = item.to && item.to->acls == wanted.acls &&
                              item.to->data.value_or("") == wanted.data.value_or("");
   if (!is_equivalent && !has_changed && !entry.is_in_doubt) ++ledger_.stats().differing;
-  if (!is_equivalent && !is_as_written(entry, item.to) &&
-      !may_replace(relative, entry, item.to ? "has different content" : "was removed")) {
+  if (!is_equivalent && !is_as_written(entry, item.to) && !may_replace(relative, entry, item))
     return;
-  }
   if (!item.to) return add_creation(relative, item, entry);
   adopt(entry, item.to->stat);
   const bool same_data = has_same_data(wanted, *item.to);
@@ -197,9 +202,11 @@ void MirrorWriter::plan_repair(const std::string& relative, Item& item, Entry& e
 void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
   Entry* const entry = ledger_.find(relative);
   if (entry == nullptr) return;
-  // The server itself deletes a container that has had children. No read identifies a container.
-  if (entry->is_in_source && !entry->has_had_children) {
-    ledger_.note_client_write(from_.name(), from_.path_of(relative));
+  if (entry->is_in_source && entry->may_be_reaped()) {
+    ++ledger_.stats().reaped;
+  } else if (entry->is_in_source) {
+    ledger_.note_client_write(from_.name(),
+                              from_.path_of(relative) + " (deleted by a client, or expired)");
   }
   entry->is_in_source = false;
   if (item.has_read_target) {
@@ -214,7 +221,7 @@ void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
     }
     if (!is_as_written(*entry, item.to)) {
       ++ledger_.stats().differing;
-      if (!may_replace(relative, *entry, "exists, but not in the source")) return;
+      if (!may_replace(relative, *entry, item)) return;
     }
     adopt(*entry, item.to->stat);
   }
@@ -222,16 +229,21 @@ void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
   removals_.push_back({relative, client::remove_request(to_.path_of(relative), entry->to_version)});
 }
 
-bool MirrorWriter::may_replace(const std::string& relative, const Entry& entry, const char* what) {
+bool MirrorWriter::may_replace(const std::string& relative, const Entry& entry, const Item& item) {
+  const char* what = item.to ? "has different content" : "was removed";
+  if (!item.from) what = "exists, but not in the source";
   const std::string text = to_.name() + ": " + to_.path_of(relative) + " " + what +
                            (entry.to_czxid == 0 ? "" : " (changed by another client)");
   if (!overwrite_) {
+    ++ledger_.stats().kept;
     ledger_.mark_different(relative, text + "; left unchanged (see --overwrite)");
     return false;
   }
   ++ledger_.stats().replaced;
-  ledger_.note_client_write(to_.name(), to_.path_of(relative));
-  ledger_.warn(text + "; overwritten to match " + from_.name());
+  // In a rollback, the target still has containers.
+  if (item.to || !entry.may_be_reaped())
+    ledger_.note_client_write(to_.name(), to_.path_of(relative));
+  ledger_.warn(text + (item.from ? "; overwritten" : "; removed") + " to match " + from_.name());
   return true;
 }
 
@@ -267,6 +279,10 @@ bool MirrorWriter::has_same_data(const Content& one, const Content& other) const
   // Keeper has no null data.
   if (from_.is_keeper() || to_.is_keeper()) return one.data.value_or("") == other.data.value_or("");
   return one.data == other.data;
+}
+
+void MirrorWriter::warn_once(const std::string& what) {
+  if (warned_.insert(what).second) ledger_.warn(what);
 }
 
 void MirrorWriter::mark_different(const std::string& relative, const std::string& what) {
@@ -324,7 +340,9 @@ void MirrorWriter::take_refusal(const std::string& relative, const client::Error
   if (error.is(ErrorCode::kNotEmpty)) return not_empty_.push_back(relative);
   if (error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists)) return;
   if (!error.is(ErrorCode::kNoNode)) {
-    return ledger_.mark_different(relative, to_.name() + ": " + Failure(error).what);
+    const char* advice =
+        error.is(ErrorCode::kNoAuth) ? ". Connect to the target as its superuser" : "";
+    return ledger_.mark_different(relative, to_.name() + ": " + Failure(error).what + advice);
   }
   if (error.op != OpCode::kCreate) return;
   const std::string parent = relative_parent(relative);

@@ -67,7 +67,7 @@ class MirrorWriter {
   void add_updates(const std::string& relative, Item& item, Entry& entry, bool data, bool acl);
   [[nodiscard]] bool is_root(const std::string& relative) const;
   [[nodiscard]] bool has_same_data(const Content& one, const Content& other) const;
-  [[nodiscard]] bool may_replace(const std::string& relative, const Entry& entry, const char* what);
+  [[nodiscard]] bool may_replace(const std::string& relative, const Entry& entry, const Item& item);
 
   [[nodiscard]] Result<void> write(Items& items);
   void take_reply(const std::string& relative, Item& item,
@@ -75,6 +75,7 @@ class MirrorWriter {
   void take_refusal(const std::string& relative, const client::Error& error);
   [[nodiscard]] Result<void> read_back(const Items& items);
   [[nodiscard]] Result<void> find_remaining_children(const std::string& relative);
+  void warn_once(const std::string& what);
   void mark_different(const std::string& relative, const std::string& what);
 
   MirrorSide& from_;
@@ -87,7 +88,7 @@ class MirrorWriter {
   std::vector<Step> steps_;
   std::vector<Step> removals_;
   std::vector<std::string> not_empty_;  // znodes whose removal failed because of a child
-  std::set<std::string> skipped_;       // Keeper's znodes that a warning has named
+  std::set<std::string> warned_;
   size_t batch_size_ = 16;
 };
 

@@ -95,6 +95,7 @@ Result<bool> read_goals(Znodes& znodes, const std::vector<CounterGoal*>& goals) 
   TRY(read_counters(znodes, readings));
   for (size_t i = 0; i < found.size(); ++i) {
     const CounterReading& reading = readings[i];
+    found[i]->is_exact = reading.is_exact;
     found[i]->czxid = reading.stat.czxid;
     found[i]->current = reading.is_exact ? reading.value : reading.stat.num_children;
   }
@@ -155,9 +156,9 @@ Result<void> read_counters(Znodes& znodes, std::span<CounterReading> readings) {
 
 std::string CounterGoal::low_text() const {
   return fmt::format(
-      "{}: the next sequential child gets number {}, but in the source it is {}: {}. New children "
+      "{}: the next sequential child gets {}, but in the source it is {}: {}. New children "
       "would sort before existing ones, or repeat their names",
-      path, current, next, refusal);
+      path, is_exact ? fmt::format("number {}", current) : "an unknown number", next, refusal);
 }
 
 Result<void> CounterRaiser::step(Znodes& znodes, std::span<CounterGoal> goals) {
@@ -213,7 +214,9 @@ Result<void> CounterRaiser::count_up(Znodes& znodes, const std::vector<CounterGo
   std::vector<CounterGoal> before;
   for (size_t i = 0; i < owners.size(); ++i) {
     if (const ErrorCode code = outcome_of_multi(replies[i]); code != ErrorCode::kOk) {
-      owners[i]->refusal = counter_refusal(code);
+      owners[i]->refusal = code == ErrorCode::kNodeExists
+                               ? fmt::format("a child named {} is in the way", kCountingChild)
+                               : counter_refusal(code);
     } else if (counted.empty() || counted.back() != owners[i]) {
       counted.push_back(owners[i]);
       before.push_back(*owners[i]);

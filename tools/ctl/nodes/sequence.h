@@ -42,6 +42,7 @@ struct CounterGoal {
   std::string refusal = {};  // why the counter stays low
   // This is the czxid of the znode on which `current` was read, or -1 before the first reading.
   int64_t czxid = -1;
+  bool is_exact = true;  // otherwise `current` is a lower bound
 
   [[nodiscard]] bool is_open() const { return current < next && refusal.empty(); }
   // Describes a counter that stays low.

@@ -112,7 +112,9 @@ class SnapshotAttempt {
     TRY(read_counters(znodes_, readings));
     auto reading = readings.begin();
     for (Znode& znode : held_) {
-      if (has_had_children(znode.stat)) znode.counter = (reading++)->value;
+      if (!has_had_children(znode.stat)) continue;
+      znode.counter = reading->value;
+      znode.is_counter_exact = (reading++)->is_exact;
     }
     for (Znode& znode : std::exchange(held_, {})) TRY(sink_.add(std::move(znode)));
     return {};

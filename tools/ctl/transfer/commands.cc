@@ -126,7 +126,9 @@ std::string content_of(const Exported& exported, const Difference& difference) {
   if (found == exported.nodes.end()) return {};
   using Kind = Difference::Kind;
   if (difference.kind == Kind::kCount) {
-    return "next sequential name: " + std::to_string(found->second.children_created) + "\n";
+    return std::string("next sequential name: ") +
+           (found->second.is_counter_exact ? "" : "at most ") +
+           std::to_string(found->second.children_created) + "\n";
   }
   if (difference.kind != Kind::kAcl && difference.kind != Kind::kMaskedAcl) {
     return value_text(path_below(exported.root, difference.path), found->second.data);

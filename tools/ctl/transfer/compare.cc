@@ -128,7 +128,9 @@ std::vector<Difference> compare(const Exported& left, const Exported& right,
         const bool has_acls = a->second.has_acls && b->second.has_acls;
         if (options.acls && has_acls)
           compare_acls(a->first, a->second.acls, b->second.acls, differences);
-        if (options.counts && a->second.children_created != b->second.children_created) {
+        const bool is_exact = a->second.is_counter_exact && b->second.is_counter_exact;
+        if (options.counts &&
+            (!is_exact || a->second.children_created != b->second.children_created)) {
           differences.push_back({Kind::kCount, a->first});
         }
       }

@@ -50,6 +50,7 @@ ExportedNode exported_node(Znode& znode) {
           .acls = std::move(znode.acls),
           .is_ephemeral = znode.stat.ephemeral_owner != 0,
           .children_created = znode.counter.value_or(children_created(znode.stat)),
+          .is_counter_exact = znode.is_counter_exact,
           .stat = znode.stat};
 }
 

@@ -34,6 +34,7 @@ struct ExportedNode {
   std::optional<int64_t> ttl_ms = {};
   // Children that it has ever had: the number of the next sequential one.
   int64_t children_created = 0;
+  bool is_counter_exact = true;  // otherwise `children_created` is an upper bound
   // Written by hand without "acl": it takes that of the place it comes to.
   bool has_acls = true;
   Stat stat = {};

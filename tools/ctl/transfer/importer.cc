@@ -55,7 +55,9 @@ std::map<std::string, CounterGoal> low_counts(const Exported& wanted, const Expo
                                               const std::string& target) {
   std::map<std::string, int64_t> counts;  // once all that is missing has been created
   std::set<std::string> parents;
-  for (const auto& [relative, node] : there.nodes) counts[relative] = node.children_created;
+  for (const auto& [relative, node] : there.nodes) {
+    counts[relative] = node.is_counter_exact ? node.children_created : node.stat.num_children;
+  }
   for (const auto& [relative, node] : wanted.nodes) {
     if (node.is_ephemeral || relative.empty()) continue;
     parents.insert(relative_parent(relative));

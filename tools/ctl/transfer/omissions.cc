@@ -9,7 +9,7 @@ std::string Omissions::text() const {
   if (versions > 0) text += "the data versions of " + count_text(versions, "znode") + ", ";
   if (ephemerals > 0) text += count_text(ephemerals, "ephemeral") + ", ";
   text += "ACL versions, zxids, timestamps and quotas";
-  if (loses_types) text += ". Any containers and TTL nodes are now persistent";
+  if (loses_types) text += ". Any containers and TTL nodes were created as persistent znodes";
   if (loses_null) text += ". Any null data is now empty";
   return text;
 }
