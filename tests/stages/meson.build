@@ -69,6 +69,7 @@ features = {
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
   'migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad',
     'takeover.test_installations.Standalone.test_kafkas_properties_go_to_topod_and_back'],
+  'exact mirrors' : ['migration.test_counters', 'migration.test_cut_over', 'migration.test_random'],
   'durable writes' : ['crashes.test_kill.KillTest'],
   'linearizable writes' : [
     'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],
@@ -130,6 +131,7 @@ client_suites = {
   'ensemble' : {'suites' : [stage['ensemble'], sanitized], 'shards' : 3},
   'wire_via_all' : {'suites' : stage['ensemble'], 'run' : 'wire', 'env' : {'VIA' : 'all'}},
   'topoctl' : {'suites' : [stage['topoctl'], sanitized], 'shards' : 2},
+  'migration' : {'suites' : [stage['topoctl'], sanitized], 'run' : features['exact mirrors']},
   'memory' : {'suites' : stage['memory']},
   'joining' : {'suites' : stage['joining']},
   'takeover' : {'suites' : stage['takeover'], 'shards' : 2, 'timeout' : 1200, 'run' : [
@@ -170,6 +172,9 @@ client_suites = {
   'current_etcd' : {'suites' : stage['current_clients'], 'run' : 'programs.test_etcd'},
   'programs' : {'suites' : stage['programs'],
                 'run' : ['programs.test_flink', 'programs.test_kafka', 'programs.test_pulsar']},
+  'clickhouse' : {'suites' : stage['programs'],
+                  'run' : ['programs.test_clickhouse', 'migration.test_keeper']},
+  'migration_manual' : {'suites' : stage['programs'], 'run' : 'migration.test_manual'},
   'current_peers' : {'suites' : stage['programs'],
                      'run' : ['differential.test_current', 'etcd.test_current']},
   # The suite compiles lock_step.c itself, so that it can count any topod, such as a released one.

@@ -59,7 +59,7 @@ VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'my
 ZOOKEEPER, FLINK, KAFKA, PULSAR = (module_home(module, 'pom.xml')
                                    for module in ('zookeeper', 'flink', 'kafka', 'pulsar'))
 ZOOKEEPER_HTTP = module_home('zookeeper_http', 'pom.xml')
-KAZOO = module_home('kazoo', 'requirements.txt')
+KAZOO, CHDB = (module_home(module, 'requirements.txt') for module in ('kazoo', 'chdb'))
 
 
 @contextlib.contextmanager
@@ -169,8 +169,9 @@ def fetch_jars(name: str, module: str) -> None:
 def fetch_python_packages(name: str, module: str) -> None:
     def install() -> None:
         with step(f'Fetching {name} with pip into {home}'):
-            run([sys.executable, '-m', 'pip', 'install', '--require-hashes', f'--target={home}/lib',
-                 f'--requirement={MODULES / module}/requirements.txt'], cache())
+            run([sys.executable, '-m', 'pip', 'install', '--require-hashes', '--no-deps',
+                 f'--target={home}/lib', f'--requirement={MODULES / module}/requirements.txt'],
+                cache())
     home = module_home(module, 'requirements.txt')
     install_once(home, install)
 
@@ -196,6 +197,7 @@ def main() -> int:
             fetch_jars('Flink', 'flink')
             fetch_jars('Kafka', 'kafka')
             fetch_jars("Pulsar's metadata store", 'pulsar')
+            fetch_python_packages('ClickHouse', 'chdb')
         if sets & {'etcd', 'clients', 'programs'}:
             build_tools('etcd', 'etcd')
     except (SetupError, OSError) as error:
