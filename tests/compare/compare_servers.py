@@ -21,6 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'tests' / 'clients'))
 
 from harness.ensemble import HASTY_CONFIG, Ensemble, MemberOfEnsemble  # noqa: E402
+from harness.keeper import Keeper  # noqa: E402
 from harness.server import Apache, ServerError, Topod, free_port  # noqa: E402,F401
 from external_programs import ETCD, ZOOKEEPER, is_installed  # noqa: E402
 
@@ -147,13 +148,15 @@ class Setting:
 
     def label(self, side):
         if side != 'baseline':
-            return side
+            return 'ClickHouse Keeper' if side == 'keeper' else side
         return str(self.against) if self.against else 'Apache ZooKeeper'
 
     def server(self, side, heap=None):
         """A server of that side, not yet started, with an empty data directory."""
         if side == 'topod':
             return Topod(binary=self.topod)
+        if side == 'keeper':
+            return Keeper()
         return Topod(binary=self.against) if self.against else DurableApache(heap)
 
     def ensemble(self, side, ticks):
