@@ -114,8 +114,9 @@ void drop_unused_counters(Exported& wanted) {
     }
   }
   for (auto& [relative, node] : wanted.nodes) {
-    const bool is_unused =
-        node.is_container || path_below(wanted.root, relative).ends_with("/tablets");
+    const std::string directory = path_below(wanted.root, relative) + "/";
+    const bool is_unused = node.is_container || directory.find("/tablets/") != std::string::npos ||
+                           directory.find("/keyspaces/") != std::string::npos;
     if (is_unused && !queues.contains(relative)) node.children_created = 0;
   }
 }
