@@ -57,8 +57,6 @@ def write_kinds(client, root):
         client.create(f'{root}/queue/', b'element', flags=Flags.SEQUENTIAL)
     for number in (0, 1, 6):
         client.delete(f'{root}/queue/{number:010}')
-    # A commit without counter paths refuses this.
-    client.exchange(records.set_data(f'{root}/queue/./counter', b'5000000000'))
     client.create_container(f'{root}/container')
     client.create(f'{root}/container/child')
     client.create_container(f'{root}/container-never-used', b'data')
@@ -115,6 +113,8 @@ def write(server, root):
     owner = WireClient(server, timeout_ms=SESSION_TIMEOUT_MS)
     owner.auth('digest', b'vitess:secret')
     write_kinds(owner, root)
+    # A commit without counter paths refuses this.
+    owner.exchange(records.set_data(f'{root}/queue/./counter', b'5000000000'))
     write_acls(owner, root)
     write_quota(owner, root)
     if serves_etcd(server):
