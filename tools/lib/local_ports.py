@@ -47,3 +47,15 @@ def free_ports(count: int) -> list[int]:
         if _reserve(port):
             found.append(port)
     raise OSError(f'no {count} ports are free')
+
+
+def free_peer_port() -> int:
+    """Also reserves the election port that `topoctl init` and `join` derive from a peer port.
+
+    Nothing listens there, but an ensemble refuses a member whose client port has that number.
+    """
+    for _ in range(TRIES_MAX):
+        (port,) = free_ports(1)
+        if _reserve(port + 1000):
+            return port
+    raise OSError('no peer port is free')

@@ -14,6 +14,7 @@ import unittest
 from harness.awaiting import await_that
 from harness.server import LOOPBACK, free_ports, topod_binary
 from kazoo.client import KazooClient
+from local_ports import free_peer_port
 from topoctl.tool import DEADLINE, PATIENT, run_tool, topoctl_binary
 
 logging.getLogger('kazoo').setLevel(logging.ERROR)  # its servers are killed on purpose
@@ -25,7 +26,7 @@ class Machine:
         self.folder = folder
         self.config = folder / 'topod.cfg'
         self.data_dir = folder / 'data'
-        self.port, self.peer_port = free_ports(2)
+        self.port, self.peer_port = free_ports(1)[0], free_peer_port()
         self.address = f'{LOOPBACK}:{self.port}'
         self.door = f'{LOOPBACK}:{self.peer_port}'
         self.place = ('--dir', folder, '--client-port', self.port, '--peer-port', self.peer_port)

@@ -16,6 +16,12 @@ ALL_VOTE = {1: True, 2: True, 3: True}
 
 class Joining(MachinesCase):
 
+    def test_an_election_port_that_is_a_members_client_port_is_named(self):
+        first, second = self.machine(), self.machine()
+        taken = second.peer_port + 1000
+        first.place = tuple(taken if word == first.port else word for word in first.place)
+        self.assertIn(f':{taken} is there twice', second.join(first.init(), code=1).err)
+
     def test_three_commands_make_three_voters_while_a_client_writes(self):
         first, second, third = self.machine(), self.machine(), self.machine()
         line = first.init('--cell', 'zone1')

@@ -177,8 +177,13 @@ Result<Roster> become_member(const RunningServer& server, std::optional<ServerId
       present = tl::unexpected(Failure(asked.error()));
       if (asked.error().is(ErrorCode::kNewConfigNoQuorum)) {
         present.error().what = "some of the future voters are down: topoctl status shows which";
-      } else if (asked.error().is(ErrorCode::kBadArguments) ||
-                 asked.error().is(ErrorCode::kReconfigDisabled)) {
+      } else if (asked.error().is(ErrorCode::kBadArguments)) {
+        const std::string lines = state::lines_of(wanted.ensemble.members);
+        const auto checked = state::changed({}, {.members = lines});
+        present.error().what = "the leader refused the new server.N entries";
+        if (!checked) present.error().what += ", because it expects " + checked.error();
+        return present;
+      } else if (asked.error().is(ErrorCode::kReconfigDisabled)) {
         return present;
       }
     }
