@@ -4,7 +4,7 @@
 #include <utility>
 #include "proto/base/mutants.h"
 #include "proto/base/text.h"
-#include "server/state/counter_path.h"
+#include "server/state/attribute_paths.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
@@ -138,14 +138,12 @@ ErrorCode Evaluation::set_data(const SetDataRequest& request, std::string& out) 
 }
 
 ErrorCode Evaluation::raise_counter(const SetDataRequest& request, std::string& out) {
-  const NullableBytes path = counter_owner(request.path.value_or(""));
+  const NullableBytes path = attribute_owner(request.path.value_or(""), kCounterSuffix);
   const bool is_enabled = state_.feature_level >= kCounterLevel || MUTANT(CounterIgnoresLevel);
   int64_t wanted = 0;
   if (!is_enabled || in_multi_ || !is_valid(path) || request.version != kAnyVersion ||
-      !parse_integer(request.data.value_or(""), wanted) || wanted < 0 || wanted > kCounterMax) {
-    return ErrorCode::kBadArguments;
-  }
-  if (wanted > kLockCounterMax && is_lock_path(std::string(*path) + "/0000000000")) {
+      !parse_integer(request.data.value_or(""), wanted) || wanted < 0 ||
+      wanted > counter_max(*path)) {
     return ErrorCode::kBadArguments;
   }
   // The servers find some of their own znodes by these counters.

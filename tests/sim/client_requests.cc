@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "proto/frame.h"
-#include "server/state/counter_path.h"
+#include "server/state/attribute_paths.h"
 #include "tests/sim/client.h"
 
 namespace topod::sim {

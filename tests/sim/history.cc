@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/replica/zk/local_writes.h"
-#include "server/state/counter_path.h"
+#include "server/state/attribute_paths.h"
 
 namespace topod::sim {
 
@@ -22,7 +22,7 @@ std::optional<ExpectedCounter> expected_counter(const state::State& state,
   JuteReader in(write.body());
   SetDataRequest request;
   request.read(in);
-  const auto owner = state::counter_owner(request.path.value_or(""));
+  const auto owner = state::attribute_owner(request.path.value_or(""), state::kCounterSuffix);
   const state::NodeSlot slot = owner ? state.tree.find(*owner) : state::kNoNode;
   if (slot == state::kNoNode) return std::nullopt;
   const int64_t before = state.tree.fields(slot).children_created;

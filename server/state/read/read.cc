@@ -2,8 +2,8 @@
 
 #include "proto/frame.h"
 #include "proto/limits.h"
+#include "server/state/attribute_paths.h"
 #include "server/state/child_index.h"
-#include "server/state/counter_path.h"
 #include "server/state/path.h"
 #include "server/state/published_members.h"
 #include "server/state/read/read_operations.h"
@@ -96,11 +96,14 @@ ErrorCode get_member_lines(const ReadContext& context, std::string_view lines, s
   return ErrorCode::kOk;
 }
 
-ErrorCode get_counter(const ReadContext& context, std::string_view path, std::string& out) {
+ErrorCode get_attribute(const ReadContext& context, std::string_view path, std::string_view suffix,
+                        std::string& out) {
   const NodeSlot slot = context.state.tree.find(path);
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
+  const NodeFields fields = context.state.tree.fields(slot);
   JuteWriter writer(out);
-  writer.write_buffer(std::to_string(context.state.tree.fields(slot).children_created));
+  writer.write_buffer(suffix == kTypeSuffix ? std::string(type_name(fields.kind))
+                                            : std::to_string(fields.children_created));
   stat_of(context, path, slot).write(writer);
   return ErrorCode::kOk;
 }
@@ -116,7 +119,10 @@ ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out)
     return get_member_lines(context, context.reader.stored_members, out);
   }
   if (slot == kNoNode) {
-    if (const auto owner = counter_owner(*request.path)) return get_counter(context, *owner, out);
+    for (const std::string_view suffix : {kCounterSuffix, kTypeSuffix}) {
+      const auto owner = attribute_owner(*request.path, suffix);
+      if (owner) return get_attribute(context, *owner, suffix, out);
+    }
   }
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
   if (!leave_watch(context, request, Watches::kData)) return ErrorCode::kThrottledOp;

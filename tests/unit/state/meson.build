@@ -4,7 +4,7 @@ state_tests = files(
   'blob_arena_test.cc',
   'child_index_test.cc',
   'configuration_test.cc',
-  'counter_path_test.cc',
+  'attribute_paths_test.cc',
   'digest_test.cc',
   'evaluate_configuration_test.cc',
   'evaluate_model_test.cc',

@@ -1,4 +1,4 @@
-#include "server/state/counter_path.h"
+#include "server/state/attribute_paths.h"
 
 #include <gtest/gtest.h>
 
