@@ -18,7 +18,7 @@ struct ChangedKinds {
   std::vector<std::string> possible_containers;  // no history tells their kind
 };
 
-// No read tells the kind of a znode, so the history in `data_dir` is replayed to the present if
+// No Stat tells the kind of a znode, so the history in `data_dir` is replayed to the present if
 // there is any doubt. An empty `data_dir` means the servers of the context.
 [[nodiscard]] ChangedKinds find_changed_kinds(Context& context, const std::string& data_dir,
                                               const Exported& wanted, const Exported& there);

@@ -12,6 +12,7 @@
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/restore.h"
+#include "tools/ctl/vitess/record_kinds.h"
 
 namespace topod::ctl {
 
@@ -108,16 +109,20 @@ std::string Rollback::fingerprint() const {
 
 void drop_unused_counters(Exported& wanted) {
   std::set<std::string> queues;
+  std::set<std::string> of_vitess;
   for (const auto& [relative, node] : wanted.nodes) {
-    if (!relative.empty() && has_sequential_name(path_below(wanted.root, relative))) {
-      queues.insert(relative_parent(relative));
+    const std::string path = path_below(wanted.root, relative);
+    if (has_sequential_name(path)) queues.emplace(parent_of(path));
+    const std::optional<RecordName> record = record_by_ending(path);
+    if (!record) continue;
+    for (std::string above(parent_of(path)); above != record->root; above = parent_of(above)) {
+      of_vitess.insert({above, join_path(above, "locks")});
     }
   }
   for (auto& [relative, node] : wanted.nodes) {
-    const std::string directory = path_below(wanted.root, relative) + "/";
-    const bool is_unused = node.is_container || directory.find("/tablets/") != std::string::npos ||
-                           directory.find("/keyspaces/") != std::string::npos;
-    if (is_unused && !queues.contains(relative)) node.children_created = 0;
+    const std::string path = path_below(wanted.root, relative);
+    const bool is_unused = (node.is_container && !node.data) || of_vitess.contains(path);
+    if (is_unused && !queues.contains(path)) node.children_created = 0;
   }
 }
 

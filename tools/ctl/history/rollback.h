@@ -33,9 +33,9 @@ struct Rollback {
   [[nodiscard]] std::string fingerprint() const;
 };
 
-// Removes the sequence counters that no client relies on from what is restored: those of Vitess's
-// tablets and keyspaces, and of containers, which restart whenever they become empty. A znode with
-// a sequential child keeps its counter.
+// Removes the sequence counters that no client relies on from what is restored: those of the
+// directories around Vitess's records, and of the parents that etcd keys get automatically. A znode
+// with a sequential child keeps its counter.
 void drop_unused_counters(Exported& wanted);
 
 // Describes a lock that is held on one of these paths or above it, or by one of these ephemerals;

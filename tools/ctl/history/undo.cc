@@ -216,7 +216,7 @@ class UndoTargets::Planner {
     const ExportedNode* now = present(path);
     const ZnodeImage* before = target.before.get();
     const ZnodeImage* after = target.after.get();
-    // No read tells the kind of a znode, but the history does if it has this very version.
+    // No Stat tells the kind of a znode, but the history does if it has this very version.
     const ZnodeImage* newest = target.later ? target.later->after.get() : after;
     const bool has_wrong_kind = now != nullptr && before != nullptr && is_persistent(*before) &&
                                 newest != nullptr && newest->stat.mzxid == now->stat.mzxid &&

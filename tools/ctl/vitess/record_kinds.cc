@@ -75,8 +75,8 @@ constexpr FieldKind kFieldKinds[] = {
     // Keyspace, VSchema, the four kinds of rules, and CellsAlias.
     {"", "", RecordKind::kIntent}};
 
-// The result has the root that precedes the record's pattern. Its cell is the root's last
-// component.
+}  // namespace
+
 std::optional<RecordName> record_by_ending(const std::string& path) {
   for (const RecordLocation& location : kRecordLocations) {
     if (!location.pattern.ends_with(name_in(path))) continue;
@@ -98,8 +98,6 @@ std::optional<RecordName> record_by_ending(const std::string& path) {
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 std::optional<RecordName> VitessRoots::record_at(const std::string& ensemble,
                                                  const std::string& path) const {

@@ -44,7 +44,10 @@ struct VitessRoots {
                                                     const std::string& path) const;
 };
 
-// Recognizes a record of a global topology by the end of its path, whatever its root is.
+// Recognizes a record by the end of its path, whatever its root is. The root's last component is
+// taken as the name of a cell.
+[[nodiscard]] std::optional<RecordName> record_by_ending(const std::string& path);
+// Recognizes only the records of a global topology in that way.
 [[nodiscard]] std::optional<RecordName> global_record_at(const std::string& path);
 
 enum class RecordKind : uint8_t {
