@@ -269,10 +269,7 @@ Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) 
   TRY(apply_chroot(target.chroot, *bound.app, bound.name, bound.traits));
   const CLI::Option* path = bound.app->get_option_no_throw("path");
   if (path != nullptr && !path->empty()) context.route_by(without_slash(path->results().front()));
-  if (target.needs_tls) {
-    const auto tls = TRY(context.tls());
-    if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
-  }
+  if (target.needs_tls) TRY(context.must_have_tls());
   Result<int> ended = bound.run(context);
   context.out().flush();
   if (ended && context.out().failed()) {

@@ -178,6 +178,11 @@ Result<std::shared_ptr<client::Tls>> Context::tls() {
   return tls(chosen);
 }
 
+Result<void> Context::must_have_tls() {
+  if (TRY(tls())) return {};
+  return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
+}
+
 Result<client::Options> Context::options_for(const std::string& addresses,
                                              const Result<Sphere>& sphere) {
   TRY(sphere);

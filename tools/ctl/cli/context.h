@@ -102,6 +102,8 @@ class Context {
   [[nodiscard]] Result<std::string> addresses();
   // The TLS settings for the selected ensemble. Null means plain text.
   [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls();
+  // Fails without such settings, which an address with the scheme https needs.
+  [[nodiscard]] Result<void> must_have_tls();
   struct CellAddress {
     std::string servers;
     Result<std::string> root;  // only a CellInfo has it

@@ -151,6 +151,12 @@ size_t other_versions(const Exported& wanted, const Exported& there, const Impor
   }));
 }
 
+Json low_counters_json(const std::vector<CounterGoal>& low) {
+  Json json = Json::array();
+  for (const CounterGoal& goal : low) json.push_back({{"path", goal.path}, {"next", goal.current}});
+  return json;
+}
+
 // `source` is null for a file.
 Result<int> bring(Context& context, Exported wanted, const Znodes* source, const Source& place,
                   const ImportCommandOptions& options) {
@@ -172,11 +178,18 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
   const auto verdict = TRY(guard_import(context, place, wanted, is_own_past, plan, options.force));
   Json json = plan_json(plan, !options.dry_run);
   add_verdict(json, verdict);
-  if (options.dry_run) context.out().print(plan_table(plan), json);
+  std::vector<CounterGoal> low;
+  if (options.dry_run) {
+    low = TRY(predict_low_counters(context, znodes, plan.counts));
+    json["lowCounts"] = low_counters_json(low);
+    context.out().print(plan_table(plan), json);
+  }
   context.out().flush();
   TRY(announce(context, verdict, options.force));
   if (options.dry_run) {
-    return plan.conflicts.empty() ? kDone : static_cast<int>(ExitCode::kConflict);
+    for (const CounterGoal& goal : low) context.warn(goal.low_text());
+    if (!plan.conflicts.empty()) return static_cast<int>(ExitCode::kConflict);
+    return low.empty() ? kDone : static_cast<int>(ExitCode::kFindings);
   }
   if (!plan.conflicts.empty()) {
     return failure(ExitCode::kConflict,
@@ -185,9 +198,9 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
                        plan.conflicts.front() +
                        "; nothing was done. See --dry-run and --overwrite");
   }
-  const auto low = TRY(execute(context, znodes, plan, wanted, above,
-                               "Run the same command again to continue (import and copy need "
-                               "--overwrite if they were setting ACLs)"));
+  low = TRY(execute(context, znodes, plan, wanted, above,
+                    "Run the same command again to continue (import and copy need "
+                    "--overwrite if they were setting ACLs)"));
   for (const ImportStep& step : plan.steps) {
     // Only a backup tells that the znode was persistent.
     if (!wanted.is_backup || is_keeper || step.kind != ImportStep::Kind::kUpdate) continue;
@@ -198,10 +211,7 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
     const auto made = make_persistent(znodes, step.path, context.timeout_ms());
     if (!made) context.warn(possible_container_text(step.path, made.error().what));
   }
-  json["lowCounts"] = Json::array();
-  for (const CounterGoal& goal : low) {
-    json["lowCounts"].push_back({{"path", goal.path}, {"next", goal.current}});
-  }
+  json["lowCounts"] = low_counters_json(low);
   const Omissions omissions{.versions = other_versions(wanted, there, plan),
                             .ephemerals = plan.ephemerals,
                             .loses_types = !wanted.is_backup || is_keeper,

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "proto/base/text.h"
-#include "server/state/counter_path.h"
+#include "server/state/attribute_paths.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/keeper.h"
 
@@ -28,6 +28,8 @@ constexpr int64_t kReportedRemainder = 50'000;
 constexpr int64_t kCountingReportMs = 10'000;
 // A Stat gives the counter modulo this number.
 constexpr int64_t kStatCounterRange = int64_t{1} << 31;
+constexpr const char* kBeyondCounting =
+    "the server cannot set that number, and counting up ends at 2147483647";
 
 Result<void> search_keeper_counters(Znodes& znodes, std::span<CounterReading> readings) {
   std::deque<std::pair<CounterReading*, KeeperCounterSearch>> open;
@@ -53,8 +55,7 @@ Result<void> search_keeper_counters(Znodes& znodes, std::span<CounterReading> re
   return {};
 }
 
-client::Request counting_request(const std::string& parent, int64_t count) {
-  const std::string path = join_path(parent, kCountingChild);
+client::Request counting_request(const std::string& path, int64_t count) {
   const auto create = client::without_stat(client::create_request(path, std::nullopt, {}));
   const auto remove = client::remove_request(path, kAnyVersion);
   std::vector<client::Request> operations;
@@ -121,6 +122,14 @@ Result<void> set_counters(Znodes& znodes, const std::vector<CounterGoal*>& goals
   return {};
 }
 
+// A write of zero changes no counter, and a server without counter paths refuses its path.
+Result<bool> can_set_counters(Znodes& znodes, const std::string& path) {
+  if (znodes.client().is_keeper()) return false;
+  const auto replies =
+      TRY(znodes.call_all({client::set_request(state::counter_path(path), "0", kAnyVersion)}));
+  return replies[0] || !replies[0].error().is(ErrorCode::kBadArguments);
+}
+
 }  // namespace
 
 bool has_sequential_name(const std::string& path) {
@@ -161,6 +170,28 @@ std::string CounterGoal::low_text() const {
       path, is_exact ? fmt::format("number {}", current) : "an unknown number", next, refusal);
 }
 
+Result<std::vector<CounterGoal>> predict_low_counters(const Context& context, Znodes& znodes,
+                                                      std::vector<CounterGoal> goals) {
+  int64_t to_count = 0;
+  for (const CounterGoal& goal : goals) {
+    if (goal.next < kStatCounterRange) to_count += goal.next - goal.current;
+  }
+  if (goals.empty()) return goals;
+  const std::string path = goals.front().path;
+  std::erase_if(goals, [](const CounterGoal& goal) { return goal.next < kStatCounterRange; });
+  if (goals.empty() && to_count < kReportedRemainder) return goals;
+  if (TRY(can_set_counters(znodes, path))) {
+    std::erase_if(goals,
+                  [](const auto& goal) { return goal.next <= state::counter_max(goal.path); });
+  } else if (to_count >= kReportedRemainder) {
+    context.warn(fmt::format(
+        "{} cannot set sequence counters, so a child would be created and deleted {} times",
+        znodes.addresses(), to_count));
+  }
+  for (CounterGoal& goal : goals) goal.refusal = kBeyondCounting;
+  return goals;
+}
+
 Result<void> CounterRaiser::step(Znodes& znodes, std::span<CounterGoal> goals) {
   const int64_t began_ms = client::monotonic_ms();
   std::vector<CounterGoal*> open;
@@ -196,15 +227,18 @@ Result<void> CounterRaiser::count_up(Znodes& znodes, const std::vector<CounterGo
   std::vector<client::Request> requests;
   std::vector<CounterGoal*> owners;
   size_t bytes = 0;
+  const std::string child =
+      kCountingChild + (name_conflicts_ == 0 ? "" : std::to_string(name_conflicts_));
   for (CounterGoal* goal : goals) {
     if (goal->next >= kStatCounterRange) {
-      goal->refusal = "the server cannot set that number, and counting up ends at 2147483647";
+      goal->refusal = kBeyondCounting;
       continue;
     }
     const auto most =
         static_cast<int64_t>(kMultiBytes / (2 * goal->path.size() + kBytesPerChild)) + 1;
     for (int64_t at = goal->current; at < goal->next && bytes < kCountingStepBytes; at += most) {
-      requests.push_back(counting_request(goal->path, std::min(goal->next - at, most)));
+      requests.push_back(
+          counting_request(join_path(goal->path, child), std::min(goal->next - at, most)));
       bytes += requests.back().body.size();
       owners.push_back(goal);
     }
@@ -213,10 +247,11 @@ Result<void> CounterRaiser::count_up(Znodes& znodes, const std::vector<CounterGo
   std::vector<CounterGoal*> counted;
   std::vector<CounterGoal> before;
   for (size_t i = 0; i < owners.size(); ++i) {
-    if (const ErrorCode code = outcome_of_multi(replies[i]); code != ErrorCode::kOk) {
-      owners[i]->refusal = code == ErrorCode::kNodeExists
-                               ? fmt::format("a child named {} is in the way", kCountingChild)
-                               : counter_refusal(code);
+    const ErrorCode code = outcome_of_multi(replies[i]);
+    if (code == ErrorCode::kNodeExists) {
+      ++name_conflicts_;
+    } else if (code != ErrorCode::kOk) {
+      owners[i]->refusal = counter_refusal(code);
     } else if (counted.empty() || counted.back() != owners[i]) {
       counted.push_back(owners[i]);
       before.push_back(*owners[i]);

@@ -49,6 +49,12 @@ struct CounterGoal {
   [[nodiscard]] std::string low_text() const;
 };
 
+// Tells, without a change, which counters this server cannot raise, and warns if it would have to
+// count up for long. Permissions are not checked.
+[[nodiscard]] Result<std::vector<CounterGoal>> predict_low_counters(const Context& context,
+                                                                    Znodes& znodes,
+                                                                    std::vector<CounterGoal> goals);
+
 // Raises counters. topod sets one with a single write. On other servers, and below its feature
 // level, the raiser counts up: it creates and deletes a child in transactions, and reports its
 // progress on standard error.
@@ -66,6 +72,8 @@ class CounterRaiser {
   void report_progress(const Znodes& znodes, std::span<const CounterGoal> goals);
 
   const Context& context_;
+  // This number is appended to the child's name, once a client's znode has had that name.
+  int64_t name_conflicts_ = 0;
   int64_t counted_ = 0;
   int64_t counting_ms_ = 0;
   int64_t next_report_ms_ = 0;

@@ -29,7 +29,7 @@ struct ExportedNode {
   client::Data data = {};
   Acls acls;
   bool is_ephemeral = false;
-  // Of a container or a TTL node. Only backups tell: over the protocol they look like any other.
+  // Of a container or a TTL node. Only backups tell: their Stats look like any other.
   bool is_container = false;
   std::optional<int64_t> ttl_ms = {};
   // Children that it has ever had: the number of the next sequential one.

@@ -55,7 +55,7 @@ struct ImportPlan {
 // is already there stays as it is, unless `remove` is set and the znode is not ephemeral.
 void make_leased_parents_directories(Exported& wanted, const Exported& there, bool remove);
 
-// Whether a persistent znode may have become a container or a TTL node since. No read tells that.
+// Whether a persistent znode may have become a container or a TTL node since. No Stat tells that.
 [[nodiscard]] bool may_have_changed_kind(const ExportedNode& then, const ExportedNode& now);
 // Whether an update may write a persistent znode's data into a container that the server will
 // delete.

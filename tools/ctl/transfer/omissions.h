@@ -12,7 +12,7 @@ namespace topod::ctl {
 struct Omissions {
   size_t versions = 0;  // znodes whose data version differs from the source's
   size_t ephemerals = 0;
-  // Containers and TTL nodes become persistent. No read shows which znodes those are.
+  // Containers and TTL nodes become persistent. No Stat shows which znodes those are.
   bool loses_types = true;
   // Keeper stores null data as empty data.
   bool loses_null = false;

@@ -45,17 +45,16 @@ Source parse_source(std::string_view word) {
 
 Result<Source> parse_servers(Context& context, const std::string& word) {
   const ConnectString parsed = TRY(parse_connect_string(word, "the list of servers"));
-  if (parsed.needs_tls) {
-    const auto tls = TRY(context.tls());
-    if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
-  }
+  if (parsed.needs_tls) TRY(context.must_have_tls());
   return Source{Source::Kind::kServers, parsed.servers,
                 parsed.chroot.empty() ? "/" : parsed.chroot};
 }
 
 bool is_url(std::string_view word) {
   const size_t scheme_end = word.find("://");
-  return scheme_end < word.find('/') && !word.starts_with("file:");
+  // Without a host, as in "production://", the word is a context and a path.
+  return scheme_end < word.find('/') && !word.starts_with("file:") && !word.starts_with('.') &&
+         word.find_first_not_of('/', scheme_end + 1) == scheme_end + 3;
 }
 
 Result<Source> find_source(Context& context, const std::string& word) {
