@@ -69,7 +69,8 @@ features = {
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
   'migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad',
     'takeover.test_installations.Standalone.test_kafkas_properties_go_to_topod_and_back'],
-  'exact mirrors' : ['migration.test_counters', 'migration.test_cut_over', 'migration.test_random'],
+  'exact mirrors' : ['migration.test_acls', 'migration.test_counters', 'migration.test_cut_over',
+                     'migration.test_random'],
   'durable writes' : ['crashes.test_kill.KillTest'],
   'linearizable writes' : [
     'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],

@@ -4,7 +4,7 @@ import json
 
 from etcd.serving import await_writes
 from harness import records
-from harness.codes import Op, Perms, WatchMode
+from harness.codes import Err, Flags, Op, Perms, WatchMode
 from harness.ensemble import Ensemble
 from harness.server import Apache, Topod
 from harness.wire import WireClient
@@ -80,8 +80,32 @@ class Counters(MigrationCase):
         acl = [records.Acl(Perms.ALL & ~Perms.DELETE, 'world', 'anyone')]
         self.source.client.set_acl('/app/5', acl)
         for target in Topod(), Apache():
-            done = cut_over(self.source, self.start(target), code=7)
+            make_path(self.start(target).client, '/app/5')
+            target.client.set_acl('/app/5', acl)
+            done = cut_over(self.source, target, code=7)
             self.assertIn('number 0, but in the source it is 5: permission denied', done.err)
+
+    def test_a_dry_run_tells_of_low_counters_and_of_counting_up(self):
+        self.add_queues(60_000, 2**31)
+        for target, code in (Topod(), 0), (Apache(), 7), (Topod(config={'featureLevelMax': 6}), 7):
+            self.start(target)
+            done = run_tool('-o', 'json', 'copy', '--dry-run', f'{self.source.address}/app',
+                            f'{target.address}/app', code=code)
+            self.assertEqual([one['path'] for one in done.json['lowCounts']],
+                             [f'/app/{2**31}'] if code else [])
+            for text in 'created and deleted 60000 times', 'counting up ends at 2147483647':
+                self.assertEqual(text in done.err, code != 0, done.err)
+            self.assertEqual(target.client.get_children('/'), ['zookeeper'])
+
+    def test_counting_up_avoids_the_names_of_existing_children(self):
+        self.add_queues(9)
+        names = ['topoctl-counts', 'topoctl-counts1']
+        for name in names:
+            self.source.client.create(f'/app/9/{name}')
+        target = self.start(Apache())
+        for root in self.copy_in_every_way(target.address):
+            self.assertCountEqual(target.client.get_children(f'{root}/9'), names)
+            self.assertEqual(next_number(target.client, f'{root}/9'), 11)
 
     def test_a_higher_counter_in_the_target_stays(self):
         self.add_queues(5)
@@ -114,6 +138,37 @@ class Counters(MigrationCase):
         client.delete(path)
         run_tool(*undo, '/app', '--at', before)
         self.assertEqual(next_number(client, path), 2**40)
+
+    def test_undo_leaves_out_only_the_counters_of_vitess(self):
+        client = self.source.client
+        make_path(client, '/app/keyspaces/shop/Keyspace')
+        queues = '/app/keyspaces/shop/jobs', '/app/tablets/jobs', '/app/box'
+        client.create_container('/app/box', b'')
+        for path in '/app/keyspaces/shop/locks', *queues:
+            make_path(client, f'{path}/settings')
+            set_counter(client, path, 70)
+        before = hex(client.last_zxid)
+        tool = '--servers', self.source.address, '-o', 'json'
+        run_tool(*tool, 'rm', '-r', '--yes', '/app')
+        done = run_tool(*tool, 'undo', '--yes', '--force', '/app', '--at', before)
+        self.assertCountEqual([one['path'] for one in done.json['counts']], queues)
+        self.assertEqual([next_number(client, path) for path in queues], [70] * len(queues))
+
+    def test_attribute_paths_need_the_permission_to_read(self):
+        client = self.source.client
+        client.create('/persistent')
+        client.create('/ephemeral', flags=Flags.EPHEMERAL)
+        client.create_container('/container')
+        client.create_ttl('/ttl', 10**9)
+        for name in 'persistent', 'ephemeral', 'container', 'ttl':
+            self.assertEqual(client.get_data(f'/{name}/./type'),
+                             (name.encode(), client.stat(f'/{name}')))
+        client.set_acl('/ttl', [records.Acl(Perms.WRITE, 'world', 'anyone')])
+        for request, error in ((records.get_data('/ttl/./type'), Err.NO_AUTH),
+                               (records.get_data('/ttl/./counter'), Err.NO_AUTH),
+                               (records.get_data('/missing/./type'), Err.NO_NODE),
+                               (records.set_data('/ttl/./type', b'5'), Err.BAD_ARGUMENTS)):
+            self.assertEqual(client.exchange(request).err, error)
 
     def test_a_bad_counter_in_a_file_is_refused(self):
         export = run_tool('--servers', self.source.address, 'export', '/').json

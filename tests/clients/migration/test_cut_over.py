@@ -5,12 +5,12 @@ import signal
 import threading
 
 from harness import records
-from harness.codes import Flags, Perms
+from harness.codes import Flags, Op, Perms
 from harness.server import Apache, Topod
 from harness.wire import WireClient
-from topoctl.tool import make_path, run_tool
+from topoctl.tool import DEADLINE, make_path, run_tool
 
-from .tools import MigrationCase, count_up, cut_over, last_json, next_number
+from .tools import MigrationCase, count_up, cut_over, last_json, next_number, opcode_of
 
 OTHER_ACL = [*records.OPEN_ACL, records.Acl(Perms.READ, 'ip', '127.0.0.1')]
 SYNC_REPLY = b'\0\0\0\1/'
@@ -72,7 +72,70 @@ class CutOver(MigrationCase):
         self.old.delete('/locks/held')
         self.old.receive()
         self.assert_cuts_over(mirror)
-        self.assertEqual(next_number(self.new, '/locks'), 1)
+        self.assertNotIn('locks', self.new.get_children('/'))
+
+    def test_a_reaped_path_is_followed_through_a_restart_and_its_return(self):
+        self.old.create_container('/locks')
+        self.old.create('/locks/held', flags=Flags.EPHEMERAL)
+        mirror = self.mirror(self.source, self.target, '/app', '/locks')
+        self.new.exists('/locks', watch=True)
+        self.old.delete('/locks/held')
+        self.new.receive()
+        self.source.restart()
+        mirror.await_quiet()
+        with WireClient(self.source) as client:
+            client.create('/locks', b'again')
+        self.assert_cuts_over(mirror)
+        self.assertEqual(self.new.get_data('/locks')[0], b'again')
+
+    def test_on_topod_the_type_tells_a_client_from_the_servers(self):
+        for number in range(100):
+            count_up(self.old, self.old.create(f'/app/a/{number}', b''), 1)
+            self.old.create_ttl(f'/app/ttl{number}', 10**9, b'data')
+        numbers = itertools.count()
+        mirror, _ = self.mirror_with(lambda: self.old.delete(f'/app/a/{next(numbers)}'),
+                                     '--timeout', 0.05)
+        self.assertRegex(self.fail_cut_over(mirror), r'/app/a/\d+ \(deleted\)')
+        mirror.process.kill()
+        # A client's deletion of a TTL node looks like its expiry.
+        mirror, _ = self.mirror_with(lambda: self.old.delete(f'/app/ttl{next(numbers)}'),
+                                     '--timeout', 0.05, '--overwrite')
+        mirror.signal(signal.SIGUSR2)
+        ended, err = mirror.end()
+        self.assertTrue(ended['equal'])
+        self.assertNotIn('disappeared', err)
+
+    def test_on_zookeeper_an_empty_parent_is_taken_for_a_container(self):
+        self.source = self.start(Apache())
+        old = self.source.client
+        for number in range(100):
+            make_path(old, f'/app/{number}', b'')
+            count_up(old, f'/app/{number}', 1)
+        numbers = itertools.count()
+        mirror, _ = self.mirror_with(lambda: old.delete(f'/app/{next(numbers)}'), '--timeout', 0.05)
+        mirror.signal(signal.SIGUSR2)
+        self.assertIn('That is normal for containers', mirror.end()[1])
+
+    def test_the_mirrors_own_write_is_known_after_a_second_lost_reply(self):
+        relay, is_done = self.relay(self.target), threading.Event()
+        mirror = self.mirror(self.source, relay)
+
+        def lose_reply(_):
+            relay.edit_reply = lambda frame: frame
+            self.old.delete('/app/a')
+
+        def edit_request(frame):
+            if opcode_of(frame) == Op.SET_DATA and b'two' in frame:
+                relay.edit_reply = lose_reply
+            if opcode_of(frame) != Op.DELETE or is_done.is_set():
+                return frame
+            self.old.create('/app/a', b'three')
+            return is_done.set()
+        relay.edit_request = edit_request
+        with WireClient(self.source) as client:
+            client.set_data('/app/a', b'two')
+        self.assertTrue(is_done.wait(DEADLINE))
+        self.assert_cuts_over(mirror)
 
     def test_one_tree_under_two_addresses_is_refused(self):
         one, twin = self.start(Apache()), self.start(Apache())
@@ -182,6 +245,9 @@ class CutOver(MigrationCase):
                 path = f'/{command[0]}{number}'
                 run_tool(*command, form, f'zk://{self.target.address}{path}')
                 self.assertEqual(self.new.get_data(f'{path}/a')[0], b'one')
+        config = self.source.folder / 'topoctl.conf'
+        config.write_text(f'[old]\nservers = {old}\n')
+        run_tool('diff', 'old://', f'{old}/', env={'TOPOCTL_CONFIG': str(config)})
         for form, what in ((f'https://{old}', '--tls-ca'), (f'ftp://{old}', 'scheme'),
                            (f'zk://user:secret@{old}', '--auth-file'), ('./x', 'no servers'),
                            (f'{old}/zookeeper/quota', 'belongs to the servers')):

@@ -8,7 +8,7 @@ import random
 import signal
 
 from kazoo.client import KazooClient
-from kazoo.security import OPEN_ACL_UNSAFE, make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, make_acl
 
 from harness.server import Apache, Topod
 from topoctl.test_mirror import Mirror
@@ -30,6 +30,7 @@ class RandomWriter:
         self.client, self.dice = client, dice
         self.paths = [client.create(root)]
         self.ephemerals = []
+        self.read_only = []
         self.deleted = set()
 
     def value(self):
@@ -44,6 +45,16 @@ class RandomWriter:
         self.deleted |= gone
         self.paths = [one for one in self.paths if one not in gone]
         self.ephemerals = [one for one in self.ephemerals if one not in gone]
+
+    def add_read_only_tree(self):
+        """No other write touches these znodes."""
+        self.read_only.append(self.create(f'{self.paths[0]}/sealed'))
+        for _ in range(20):
+            parent = self.dice.choice(self.read_only)
+            self.read_only.append(self.create(f'{parent}/n', sequence=True))
+            self.client.delete(self.create(f'{self.dice.choice(self.read_only)}/gone'))
+        for path in self.read_only:
+            self.client.set_acls(path, READ_ACL_UNSAFE)
 
     def write(self):
         path = self.dice.choice(self.paths[-5:] if self.dice.random() < 0.3 else self.paths)
@@ -108,6 +119,7 @@ class RandomCase(MigrationCase):
         relays = self.relay(source), self.relay(target)
         for _ in range(200):
             writer.write()
+        writer.add_read_only_tree()
         options = ['--poll', '--look-every', 0.05] if polls else []
         with Mirror(*relays, writer.paths[0], '--timeout', DEADLINE, *options) as mirror:
             for _ in range(30):
@@ -124,7 +136,7 @@ class RandomCase(MigrationCase):
 
     def compare(self, writer, copy, keeps_null, polls):
         expected = contents(writer.client, writer.paths[0], keeps_null)
-        self.assertCountEqual(expected, writer.paths)
+        self.assertCountEqual(expected, writer.paths + writer.read_only)
         self.assertEqual(contents(copy, writer.paths[0], keeps_null), expected)
         for path in writer.paths:
             old, new = (client.create(f'{path}/next-', sequence=True)

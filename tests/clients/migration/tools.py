@@ -35,6 +35,10 @@ def cut_over(source, target, *arguments, code=0):
     return run_tool('mirror', '--cut-over', source.address, target.address, *arguments, code=code)
 
 
+def opcode_of(request):
+    return int.from_bytes(request[4:8], 'big')
+
+
 def last_json(answer):
     return json.loads(answer.out.splitlines()[-1])
 
@@ -64,7 +68,8 @@ class Relay:
         self.server = server
         self.requests = collections.Counter()
         self.cuts = 0
-        self.edit_reply = lambda frame: frame
+        # Either function may return None, which breaks the connection.
+        self.edit_request = self.edit_reply = lambda frame: frame
         self._frames_left = -1
         self._lock = threading.Lock()
         self._listener = socket.create_server(('127.0.0.1', 0))
@@ -106,8 +111,11 @@ class Relay:
                         self.cuts += 1
                         break
                     if is_request:
-                        self.requests[int.from_bytes(frame[4:8], 'big')] += 1
-                target.sendall(length + (frame if is_request else self.edit_reply(frame)))
+                        self.requests[opcode_of(frame)] += 1
+                frame = (self.edit_request if is_request else self.edit_reply)(frame)
+                if frame is None:
+                    break
+                target.sendall(length + frame)
         for end in source, target:
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)

@@ -350,7 +350,14 @@ Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
   MirrorRun run(context, from, to, mirror, options);
   TRY(run.check());
   TRY(make_what_is_above(context, to, roots));
-  return run.follow();
+  auto ended = run.follow();
+  if (const auto& held = mirror.ledger().held_acls(); !held.empty()) {
+    context.warn(fmt::format(
+        "{}: a temporary ACL, which allows writes, remains on {}, for example {}. To replace it, "
+        "start the mirror again with --overwrite",
+        to.name(), count_text(held.size(), "znode"), to.path_of(held.begin()->first)));
+  }
+  return ended;
 }
 
 }  // namespace

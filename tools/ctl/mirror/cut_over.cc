@@ -48,6 +48,7 @@ bool CutOver::is_phase_over() {
     mirror_.counters().hurry();
     return mirror_.counters().finished_ms() > phase_began_ms_;
   }
+  if (phase_ == Phase::kConfirming && mirror_.ledger().has_acls_to_set()) return false;
   const int64_t quiet_ms = mirror_.ledger().last_client_write().noticed_ms + kCutOverQuietMs;
   return mirror_.drained_ms() > std::max(phase_began_ms_, quiet_ms);
 }

@@ -1,9 +1,10 @@
 // One attempt to prove that a mirror's target equals its source, and that the writers have stopped.
 //
 // The mirror has already compared everything that it wrote. The attempt therefore waits for a
-// second without writes, scans the Stats of both sides, raises the remaining sequence counters, and
-// takes the last events. A client's write makes it start again, until the timeout. Expiring
-// ephemerals and reaped containers do not. The class is not thread-safe.
+// second without writes, scans the Stats of both sides, raises the remaining sequence counters,
+// sets the ACLs that were held back, and takes the last events. A client's write makes it start
+// again, until the timeout. Expiring ephemerals and reaped containers do not. The class is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 #include "tools/ctl/mirror/ledger.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace topod::ctl {
@@ -22,6 +23,7 @@ MirrorLedger::Entry& MirrorLedger::add(const std::string& relative) {
 void MirrorLedger::forget(const std::string& relative) {
   mark_equal(relative);
   low_counters_.erase(relative);
+  held_acls_.erase(relative);
   entries_.erase(relative);
 }
 
@@ -30,9 +32,9 @@ bool MirrorLedger::has_below(const std::string& relative) const {
   return below != entries_.end() && below->first.starts_with(relative + "/");
 }
 
-bool MirrorLedger::may_be_empty_container(const std::string& relative) {
-  const Entry* const entry = find(relative);
-  return entry != nullptr && entry->may_be_reaped() && !has_below(relative);
+bool MirrorLedger::may_be_missing(const std::string& root) {
+  const Entry* const entry = find(root);
+  return (entry == nullptr || entry->may_be_reaped()) && !has_below(root);
 }
 
 void MirrorLedger::need_comparison(Entry& entry) {
@@ -88,6 +90,19 @@ void MirrorLedger::queue_counter(const std::string& relative) {
 
 void MirrorLedger::queue_low_counters() {
   for (const auto& [relative, why] : low_counters_) waiting_counters_.insert(relative);
+}
+
+void MirrorLedger::release_acls(int64_t before_ms) {
+  for (auto& [relative, held] : held_acls_) {
+    if (held.since_ms >= before_ms || !entries_.at(relative).is_settled()) continue;
+    held.is_due = true;
+    queue_comparison(relative);
+  }
+}
+
+bool MirrorLedger::has_acls_to_set() const {
+  return std::ranges::any_of(held_acls_,
+                             [&](const auto& held) { return !different_.contains(held.first); });
 }
 
 void MirrorLedger::note_client_write(const std::string& side, std::string path) {

@@ -40,6 +40,9 @@ class MirrorLedger {
     bool has_had_children : 1 = false;
     bool has_data : 1 = false;
     bool has_short_data : 1 = false;
+    // The source has told whether the znode is a container or a TTL node.
+    bool has_known_type : 1 = false;
+    bool can_expire : 1 = false;
     // The target's content must be read and compared.
     bool needs_comparison : 1 = false;
     // A write that was not read back may have left data with `written_hash` in the target.
@@ -49,9 +52,13 @@ class MirrorLedger {
     int64_t counter = 0;
 
     [[nodiscard]] bool is_settled() const { return state == State::kEqual && !needs_comparison; }
-    // No read identifies a container. Those of the usual recipes have no data, and a server reaps
-    // one only after it has had children.
-    [[nodiscard]] bool may_be_reaped() const { return has_had_children && !has_data; }
+    // The containers of the usual recipes have no data, and a server reaps one only after it has
+    // had children.
+    [[nodiscard]] bool looks_like_container() const { return has_had_children && !has_data; }
+    // Whether the source's servers may delete the znode by themselves.
+    [[nodiscard]] bool may_be_reaped() const {
+      return has_known_type ? can_expire : looks_like_container();
+    }
     [[nodiscard]] bool matches_source(const Stat& stat) const {
       return is_in_source && stat.mzxid == from_mzxid && stat.aversion == from_aversion;
     }
@@ -64,7 +71,7 @@ class MirrorLedger {
     int64_t differing = 0;  // unexpected differences since the last full comparison began
     int64_t replaced = 0;   // changes of other clients that were overwritten
     int64_t kept = 0;       // changes of other clients that were not
-    int64_t reaped = 0;     // deletions in the source that were attributed to its servers
+    int64_t reaped = 0;     // deletions in the source of znodes that only looked like containers
   };
   // A change on either side which shows that a client still writes there.
   struct ClientWrite {
@@ -82,8 +89,9 @@ class MirrorLedger {
   [[nodiscard]] Entry& add(const std::string& relative);
   void forget(const std::string& relative);
   [[nodiscard]] bool has_below(const std::string& relative) const;
-  // Whether the source's servers may have deleted this znode as an empty container.
-  [[nodiscard]] bool may_be_empty_container(const std::string& relative);
+  // Whether the source may lack this root without having lost data: the target lacks it too, or the
+  // servers may have reaped it.
+  [[nodiscard]] bool may_be_missing(const std::string& root);
   // Returns the number of a new scan. Earlier scans have lower numbers.
   [[nodiscard]] uint32_t begin_scan() { return ++scan_; }
 
@@ -112,6 +120,18 @@ class MirrorLedger {
   void queue_counter(const std::string& relative);
   void queue_low_counters();
 
+  // An ACL that forbids the creation or deletion of children is held back until the target has the
+  // znode's children and its counter. The znode has a temporary ACL meanwhile.
+  struct HeldAcl {
+    int64_t since_ms = 0;
+    bool is_due = false;
+  };
+  [[nodiscard]] std::map<std::string, HeldAcl>& held_acls() { return held_acls_; }
+  // Queues the znodes whose ACLs were held back before this time.
+  void release_acls(int64_t before_ms);
+  // Whether an ACL is held back for a znode that is not marked as different.
+  [[nodiscard]] bool has_acls_to_set() const;
+
   [[nodiscard]] Stats& stats() { return stats_; }
   void note_client_write(const std::string& side, std::string path);
   [[nodiscard]] const ClientWrite& last_client_write() const { return last_client_write_; }
@@ -131,6 +151,7 @@ class MirrorLedger {
   std::set<std::string> waiting_;
   bool is_round_complete_ = true;
   std::set<std::string> waiting_counters_;
+  std::map<std::string, HeldAcl> held_acls_;
   Stats stats_;
   ClientWrite last_client_write_;
   size_t warnings_ = 0;  // in this period

@@ -49,7 +49,11 @@ Result<bool> Mirror::step() {
   if (scan_.is_running()) TRY(continue_scan());
   if (done_.complete_ms == 0 || scan_.is_running()) return has_work;
   const auto polled_ms = is_watching_ ? std::nullopt : std::optional(scanned_ms_);
+  const int64_t finished_ms = counters_.finished_ms();
   const bool has_counted = TRY(counters_.step(done_.complete_ms, polled_ms));
+  if (counters_.finished_ms() > finished_ms) {
+    ledger_.release_acls(std::min(counters_.finished_ms(), done_.drained_ms));
+  }
   return has_work || has_counted;
 }
 
@@ -121,7 +125,7 @@ Result<void> Mirror::must_not_have_lost_data(int64_t zxid) {
   for (size_t i = 0; i < stats.size(); ++i) {
     const std::string& root = options_.roots[i];
     const auto& stat = stats[i];
-    if (!stat && ledger_.may_be_empty_container(root)) continue;
+    if (!stat && session_ > 0 && ledger_.may_be_missing(root)) continue;
     if (!stat) {
       return failure(ExitCode::kNotFound,
                      from_.name() + ": there is no znode " + from_.path_of(root) + kept);

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "server/state/attribute_paths.h"
 #include "server/state/path.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/keeper.h"
@@ -56,6 +57,7 @@ Result<Znodes*> MirrorSide::connect() {
   }
   znodes_ = TRY(named(opened));
   is_keeper_ = znodes_->client().is_keeper();
+  tells_types_ = is_keeper_ ? std::optional(false) : std::nullopt;
   interruption_ = Interruption::observe(znodes_->client());
   ++sessions_;
   return znodes_;
@@ -125,6 +127,29 @@ Result<std::vector<std::optional<MirrorSide::Content>>> MirrorSide::read(
     all.emplace_back(std::move(seen));
   }
   return all;
+}
+
+Result<void> MirrorSide::read_types(const std::vector<std::string>& relatives,
+                                    std::vector<std::optional<Content>>& contents) {
+  if (tells_types_ == false) return {};
+  std::vector<client::Request> requests;
+  std::vector<Content*> asked;
+  for (size_t i = 0; i < relatives.size(); ++i) {
+    auto& content = contents[i];
+    if (!content || !content->trouble.empty() || content->stat.ephemeral_owner != 0) continue;
+    requests.push_back(client::get_request(state::type_path(path_of(relatives[i]))));
+    asked.push_back(&*content);
+  }
+  if (asked.empty()) return {};
+  const auto replies = TRY(ask(std::move(requests)));
+  tells_types_ = tells_types_.value_or(false);
+  for (size_t i = 0; i < asked.size(); ++i) {
+    const auto type = replies[i].and_then(client::node);
+    if (!type) continue;
+    tells_types_ = true;
+    asked[i]->can_expire = type->bytes() != state::type_name(state::NodeKind::kPersistent);
+  }
+  return {};
 }
 
 Result<std::vector<std::optional<Stat>>> MirrorSide::stats(

@@ -58,10 +58,15 @@ class MirrorSide {
     Acls acls;
     Stat stat;
     std::string trouble;  // why the znode cannot be read; empty if it can
+    // Whether the znode is a container or a TTL node. It is set only by `read_types`.
+    std::optional<bool> can_expire = {};
   };
   // Returns one element for each path, which is empty if the znode does not exist.
   [[nodiscard]] Result<std::vector<std::optional<Content>>> read(
       const std::vector<std::string>& relatives);
+  // Adds the types to the result of `read`, if the server is a topod that tells them.
+  [[nodiscard]] Result<void> read_types(const std::vector<std::string>& relatives,
+                                        std::vector<std::optional<Content>>& contents);
   // Returns one element for each path, which is empty if the znode is missing or unreadable.
   [[nodiscard]] Result<std::vector<std::optional<Stat>>> stats(
       const std::vector<std::string>& relatives);
@@ -87,6 +92,7 @@ class MirrorSide {
   Znodes* znodes_ = nullptr;  // the last session
   int sessions_ = 0;
   bool is_keeper_ = false;
+  std::optional<bool> tells_types_;  // in this session
   std::shared_ptr<Interruption> interruption_;
 };
 

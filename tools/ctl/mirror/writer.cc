@@ -43,9 +43,18 @@ bool is_as_written(const MirrorLedger::Entry& entry, const std::optional<MirrorS
          (entry.is_in_doubt && data_hash(to->data) == entry.written_hash);
 }
 
+// Whether only a superuser could both create and delete children below this ACL.
+bool protects_children(const Acls& acls) {
+  int32_t perms = 0;
+  for (const Acl& acl : acls) perms |= acl.perms;
+  return (perms & kPermCreate) == 0 || (perms & kPermDelete) == 0;
+}
+
 }  // namespace
 
 Result<void> MirrorWriter::copy_some(std::set<std::string>& changed) {
+  own_acl_ = TRY(to_.connected())->own_acls().front();
+  own_acl_.perms = kPermAll & ~kPermRead;
   const auto end =
       std::next(changed.begin(), static_cast<ptrdiff_t>(std::min(changed.size(), batch_size_)));
   auto items = TRY(read_source({changed.begin(), end}));
@@ -70,6 +79,7 @@ Result<void> MirrorWriter::copy_some(std::set<std::string>& changed) {
 Result<MirrorWriter::Items> MirrorWriter::read_source(const std::vector<std::string>& batch) {
   Znodes* const source = TRY(from_.connected());
   auto found = TRY(from_.read(batch));
+  TRY(from_.read_types(batch, found));
   newest_zxid_ = std::max(newest_zxid_, source->client().last_zxid().value());
   size_t bytes = 0;
   Items items;
@@ -124,13 +134,7 @@ Result<void> MirrorWriter::read_target(Items& items) {
 
 Result<void> MirrorWriter::plan(const std::string& relative, Item& item) {
   if (!item.from) {
-    if (is_root(relative) && ledger_.may_be_empty_container(relative)) {
-      warn_once(from_.name() + ": " + from_.path_of(relative) +
-                " is gone, probably as an empty container. It stays in " + to_.name());
-      ledger_.mark_equal(relative);
-      return {};
-    }
-    if (is_root(relative)) {
+    if (is_root(relative) && !ledger_.may_be_missing(relative)) {
       return failure(ExitCode::kNotFound, from_.name() + ": there is no znode " +
                                               from_.path_of(relative) +
                                               "; nothing was removed from " + to_.name());
@@ -160,6 +164,8 @@ void MirrorWriter::plan_copy(const std::string& relative, Item& item) {
   entry.is_in_source = true;
   entry.has_data = stat.data_length > 0;
   entry.has_short_data = stat.data_length <= kShortDataBytes;
+  entry.has_known_type = item.from->can_expire.has_value();
+  entry.can_expire = item.from->can_expire.value_or(false);
   entry.from_mzxid = stat.mzxid;
   entry.from_version = stat.version;
   entry.from_aversion = stat.aversion;
@@ -189,7 +195,10 @@ void MirrorWriter::plan_repair(const std::string& relative, Item& item, Entry& e
   // Null data in place of empty data is corrected, but is no conflict.
   const bool is_equivalent = item.to && item.to->acls == wanted.acls &&
                              item.to->data.value_or("") == wanted.data.value_or("");
-  if (!is_equivalent && !has_changed && !entry.is_in_doubt) ++ledger_.stats().differing;
+  if (is_equivalent) ledger_.held_acls().erase(relative);
+  const bool is_expected =
+      has_changed || entry.is_in_doubt || ledger_.held_acls().contains(relative);
+  if (!is_equivalent && !is_expected) ++ledger_.stats().differing;
   if (!is_equivalent && !is_as_written(entry, item.to) && !may_replace(relative, entry, item))
     return;
   if (!item.to) return add_creation(relative, item, entry);
@@ -203,12 +212,13 @@ void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
   Entry* const entry = ledger_.find(relative);
   if (entry == nullptr) return;
   if (entry->is_in_source && entry->may_be_reaped()) {
-    ++ledger_.stats().reaped;
+    if (!entry->has_known_type) ++ledger_.stats().reaped;
   } else if (entry->is_in_source) {
-    ledger_.note_client_write(from_.name(),
-                              from_.path_of(relative) + " (deleted by a client, or expired)");
+    const char* how = entry->has_known_type ? " (deleted)" : " (deleted by a client, or expired)";
+    ledger_.note_client_write(from_.name(), from_.path_of(relative) + how);
   }
   entry->is_in_source = false;
+  ledger_.held_acls().erase(relative);
   if (item.has_read_target) {
     if (!item.to) return ledger_.forget(relative);
     if (!item.to->trouble.empty()) {
@@ -241,34 +251,48 @@ bool MirrorWriter::may_replace(const std::string& relative, const Entry& entry, 
   }
   ++ledger_.stats().replaced;
   // In a rollback, the target still has containers.
-  if (item.to || !entry.may_be_reaped())
+  if (item.to || !entry.looks_like_container())
     ledger_.note_client_write(to_.name(), to_.path_of(relative));
   ledger_.warn(text + (item.from ? "; overwritten" : "; removed") + " to match " + from_.name());
   return true;
 }
 
+Acls MirrorWriter::plan_acls(const std::string& relative, Item& item) {
+  auto& held = ledger_.held_acls();
+  Acls acls = item.from->acls;
+  const auto found = held.find(relative);
+  item.writes_acl = true;
+  item.holds_acl_back = protects_children(acls) && has_had_children(item.from->stat) &&
+                        (found == held.end() || !found->second.is_due || !item.to);
+  if (!item.holds_acl_back) return acls;
+  ledger_.queue_counter(relative);
+  held[relative] = {client::monotonic_ms()};
+  acls.push_back(own_acl_);
+  return acls;
+}
+
 void MirrorWriter::add_creation(const std::string& relative, Item& item, Entry& entry) {
   const Content& wanted = *item.from;
   entry.to_czxid = entry.counter = 0;
-  item.writes_acl = true;
   ledger_.need_comparison(entry);
-  steps_.push_back(
-      {relative, client::without_stat(client::create_request(
-                     to_.path_of(relative), bytes_of(wanted.data), {.acls = wanted.acls}))});
+  steps_.push_back({relative, client::without_stat(client::create_request(
+                                  to_.path_of(relative), bytes_of(wanted.data),
+                                  {.acls = plan_acls(relative, item)}))});
 }
 
 void MirrorWriter::add_updates(const std::string& relative, Item& item, Entry& entry, bool data,
                                bool acl) {
   const Content& wanted = *item.from;
   const std::string path = to_.path_of(relative);
-  item.writes_acl = acl;
+  item.holds_acl_back = ledger_.held_acls().contains(relative);
   if (data || acl) ledger_.need_comparison(entry);
   if (data) {
     steps_.push_back(
         {relative, client::set_request(path, bytes_of(wanted.data), entry.to_version)});
   }
   if (acl)
-    steps_.push_back({relative, client::set_acls_request(path, wanted.acls, entry.to_aversion)});
+    steps_.push_back(
+        {relative, client::set_acls_request(path, plan_acls(relative, item), entry.to_aversion)});
 }
 
 bool MirrorWriter::is_root(const std::string& relative) const {
@@ -341,7 +365,9 @@ void MirrorWriter::take_refusal(const std::string& relative, const client::Error
   if (error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists)) return;
   if (!error.is(ErrorCode::kNoNode)) {
     const char* advice =
-        error.is(ErrorCode::kNoAuth) ? ". Connect to the target as its superuser" : "";
+        error.is(ErrorCode::kNoAuth)
+            ? ". Connect to the target with the credentials that its ACL names, or as the superuser"
+            : "";
     return ledger_.mark_different(relative, to_.name() + ": " + Failure(error).what + advice);
   }
   if (error.op != OpCode::kCreate) return;
@@ -367,7 +393,9 @@ Result<void> MirrorWriter::read_back(const Items& items) {
     const auto& stored = found[i];
     if (!stored || !stored->trouble.empty() || !has_same_data(*item.from, *stored)) continue;
     Entry& entry = ledger_.add(relative);
-    if (stored->acls != item.from->acls && !item.writes_acl) {
+    const bool has_other_acl = item.holds_acl_back ? stored->stat.aversion != entry.to_aversion
+                                                   : stored->acls != item.from->acls;
+    if (has_other_acl && !item.writes_acl) {
       entry.is_in_doubt = false;  // another client has changed the ACL
       continue;
     }
@@ -378,7 +406,8 @@ Result<void> MirrorWriter::read_back(const Items& items) {
       if (entry.has_had_children) ledger_.queue_counter(relative);
     }
     adopt(entry, stored->stat);
-    if (stored->acls == item.from->acls) {
+    if (!item.holds_acl_back) ledger_.held_acls().erase(relative);
+    if (stored->acls == item.from->acls || item.holds_acl_back) {
       ledger_.mark_equal(relative);
     } else if (const std::string masked = mask_text(stored->acls); !masked.empty()) {
       mark_different(relative, ": " + masked);

@@ -19,7 +19,8 @@ namespace topod::ctl {
 
 class MirrorWriter {
  public:
-  // The `roots` are never removed. `overwrite` allows replacing what other clients wrote.
+  // A root is removed only if the source's servers may have reaped it. `overwrite` allows replacing
+  // what other clients wrote.
   MirrorWriter(MirrorSide& from, MirrorSide& to, MirrorLedger& ledger,
                std::vector<std::string> roots, bool overwrite)
       : from_(from),
@@ -48,6 +49,7 @@ class MirrorWriter {
     bool is_written = false;
     bool has_failed = false;
     bool writes_acl = false;
+    bool holds_acl_back = false;
   };
   using Items = std::map<std::string, Item>;
   struct Step {
@@ -63,6 +65,8 @@ class MirrorWriter {
   void plan_copy(const std::string& relative, Item& item);
   void plan_repair(const std::string& relative, Item& item, Entry& entry, bool has_changed);
   void plan_removal(const std::string& relative, const Item& item);
+  // Returns the ACL to write, which is a temporary one if the source's ACL must be held back.
+  [[nodiscard]] Acls plan_acls(const std::string& relative, Item& item);
   void add_creation(const std::string& relative, Item& item, Entry& entry);
   void add_updates(const std::string& relative, Item& item, Entry& entry, bool data, bool acl);
   [[nodiscard]] bool is_root(const std::string& relative) const;
@@ -85,6 +89,7 @@ class MirrorWriter {
   const bool overwrite_;
   bool may_write_;
   int64_t newest_zxid_ = 0;
+  Acl own_acl_;  // lets the mirror finish a znode whose ACL is held back
   std::vector<Step> steps_;
   std::vector<Step> removals_;
   std::vector<std::string> not_empty_;  // znodes whose removal failed because of a child

@@ -1,0 +1,95 @@
+"""A mirror fills parents whose ACLs forbid that, and sets those ACLs last."""
+
+import signal
+import threading
+
+from harness import records
+from harness.codes import Op, Perms
+from harness.server import Apache, Topod
+from topoctl.test_mirror import Mirror
+from topoctl.tool import DEADLINE, make_path, run_tool
+
+from .tools import MigrationCase, count_up, cut_over, opcode_of
+
+
+def world(perms):
+    return [records.Acl(perms, 'world', 'anyone')]
+
+
+class ProtectedParents(MigrationCase):
+
+    def setUp(self):
+        self.source = self.start(Topod())
+        self.old = self.source.client
+        make_path(self.old, '/app/a/b', b'one')
+        count_up(self.old, '/app/a', 5)
+        self.old.set_acl('/app/a', world(Perms.READ | Perms.WRITE))
+
+    def assert_equal(self, target):
+        run_tool('diff', '--counts', f'{self.source.address}/app', f'{target.address}/app')
+
+    def mirror_before_counting(self, target, *arguments):
+        """Returns a mirror whose counters do not rise until the returned event is set."""
+        relay, has_begun, may_count = self.relay(target), threading.Event(), threading.Event()
+
+        def edit_request(frame):
+            if opcode_of(frame) == Op.SET_DATA and b'/./counter' in frame:
+                has_begun.set()
+                return frame if may_count.is_set() else None
+            return frame
+        relay.edit_request = edit_request
+        mirror = self.enterContext(Mirror(self.source, relay, *arguments))
+        self.assertTrue(has_begun.wait(DEADLINE))
+        return mirror, may_count
+
+    def test_the_first_copy_has_children_counters_and_acls(self):
+        self.old.set_acl('/app', world(Perms.READ))
+        for target in Topod(), Apache():
+            for options in [], ['--poll', '--look-every', 1000]:
+                with self.subTest(target=target.name, options=options), type(target)() as server:
+                    done = cut_over(self.source, server, '/app', *options)
+                    self.assertNotIn('temporary', done.err)
+                    self.assert_equal(server)
+
+    def test_the_acl_is_set_without_a_cut_over_and_despite_updates(self):
+        target = self.start(Topod())
+        mirror, may_count = self.mirror_before_counting(target)
+        self.old.set_data('/app/a', b'two')
+        may_count.set()
+
+        def has_acl(_):
+            self.old.set_data('/app/a', b'three')
+            return target.client.get_acl('/app/a')[0] == self.old.get_acl('/app/a')[0]
+        mirror.await_report(has_acl)
+        mirror.signal(signal.SIGUSR2)
+        self.assertNotIn('another client', mirror.end()[1])
+        self.assert_equal(target)
+
+    def test_a_parent_that_is_closed_later_gets_its_children_first(self):
+        target = self.start(Topod())
+        mirror = self.mirror(self.source, target, '--poll', '--look-every', 1000)
+        self.old.create('/app/late')
+        count_up(self.old, '/app', 3)
+        self.old.set_acl('/app', world(Perms.READ))
+        mirror.signal(signal.SIGUSR2)
+        mirror.end()
+        self.assert_equal(target)
+
+    def test_an_interrupted_mirror_names_its_temporary_acls(self):
+        target = self.start(Topod())
+        mirror, _ = self.mirror_before_counting(target)
+        mirror.signal(signal.SIGTERM)
+        self.assertIn('remains on 1 znode, for example /app/a',
+                      mirror.end(code=128 + signal.SIGTERM)[1])
+        cut_over(self.source, target, '--overwrite')
+        self.assert_equal(target)
+
+    def test_with_credentials_a_temporary_acl_admits_nobody_else(self):
+        target = self.start(Topod())
+        credentials = self.source.folder / 'auth'
+        credentials.write_text('digest:mover:secret\n')
+        credentials.chmod(0o600)
+        self.mirror_before_counting(target, '--auth-file', credentials)
+        *copied, own = target.client.get_acl('/app/a')[0]
+        self.assertEqual(copied, world(Perms.READ | Perms.WRITE))
+        self.assertEqual((own.scheme, own.id.partition(':')[0]), ('digest', 'mover'))
