@@ -51,6 +51,28 @@ class Import(EtcdCase):
         self.tool('import', '--delete', '--prefix', self.root, '-', stdin=keys)
         self.tool('diff', '-', self.root, stdin=keys)
 
+    def test_a_sibling_of_the_prefix_is_named(self):
+        for key in 'zone1/a', 'zone10/a':
+            self.run_command('put', f'{self.root}/{key}', 'x')
+        prefix = f'{self.root}/zone1'
+        keys = self.run_command('get', '--prefix', prefix, '-w', 'json').encode()
+        for words in ('diff', '-', prefix), ('import', '--prefix', prefix, '-'):
+            self.assertIn(f'the key {prefix}0/a, which is not below',
+                          self.tool(*words, stdin=keys, code=2).err)
+
+    def test_delete_removes_the_permanent_copies_of_keys_with_a_lease(self):
+        lease = self.run_command('lease', 'grant', '600').split()[1]
+        leased = [f'{self.root}/{name}' for name in ('alone/1', 'shared/1', 'alive/1')]
+        self.run_command('put', f'{self.root}/shared/permanent', 'x')
+        for key in leased:
+            self.run_command('put', key, 'x', f'--lease={lease}')
+        keys = self.run_command('get', '--prefix', f'{self.root}/', '-w', 'json').encode()
+        for key in leased[:2]:
+            self.run_command('put', key, 'x')
+        self.tool('import', '--delete', '-', stdin=keys)
+        self.assertEqual(self.run_command('get', '--prefix', '--keys-only', self.root).split(),
+                         [leased[2], f'{self.root}/shared/permanent'])
+
     def test_import_takes_keys_that_are_no_paths(self):
         with EtcdServer() as other:
             etcdctl(other.address, 'put', 'imported//a', 'one')

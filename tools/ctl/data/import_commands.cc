@@ -167,6 +167,7 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
   adapt_to_target(context, wanted, target, is_keeper);
   const auto there = TRY(read_target(znodes, target));
   make_leased_parents_directories(wanted, there, options.import.remove);
+  if (wanted.is_from_etcd && options.import.remove) drop_mirrored_leases(wanted, there);
   const auto above = TRY(place_acls(context, wanted, znodes, target));
   take_acls_of_place(wanted, there, above);
   ImportPlan plan = plan_import(wanted, there, target, options.import);
@@ -214,8 +215,9 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
   json["lowCounts"] = low_counters_json(low);
   const Omissions omissions{.versions = other_versions(wanted, there, plan),
                             .ephemerals = plan.ephemerals,
-                            .loses_types = !wanted.is_backup || is_keeper,
-                            .loses_null = is_keeper};
+                            .loses_types = !wanted.is_from_etcd && (!wanted.is_backup || is_keeper),
+                            .loses_null = is_keeper,
+                            .is_from_etcd = wanted.is_from_etcd};
   json["notCarriedOver"] = omissions.json();
   context.out().print_done(target + ": " + plan_summary(plan, plan.counts.size() - low.size()),
                            json);
@@ -230,6 +232,7 @@ Result<int> run_import(Context& context, const ImportCommandOptions& options) {
   auto wanted = TRY(read_export(options.from));
   if (!options.prefix.empty()) {
     const std::string prefix = without_slash(options.prefix);
+    if (wanted.is_from_etcd) TRY(refuse_siblings(wanted, prefix));
     if (!wanted.is_from_etcd || !is_within(wanted.root, prefix)) {
       return failure(ExitCode::kUsage,
                      "--prefix needs the output of etcdctl, and all its keys must be below " +
@@ -290,10 +293,12 @@ std::vector<Command> import_commands() {
        "if they come from export. Sequence counters are carried over, and the exit code is 7 if\n"
        "one stays low.\n\n"
        "From etcd, import reads the output of `etcdctl get --prefix PATH -w json` and skips keys\n"
-       "with a lease. The exported path is --prefix, or else the deepest one that all keys share.",
+       "with a lease. --delete removes permanent copies of such keys. The exported path is "
+       "--prefix,\n"
+       "or else the deepest one that all keys share.",
        "topoctl import --dry-run vitess.json\n"
        "topoctl import vitess.json /vitess-copy\n"
-       "etcdctl get --prefix /vitess -w json | topoctl import -\n"
+       "etcdctl get --prefix /vitess/ -w json | topoctl import -\n"
        "topoctl import --overwrite --delete ./vitess",
        with_options(declare_import, run_import)},
       {"copy", group::kCopies, "copy a subtree within a server or to another one",

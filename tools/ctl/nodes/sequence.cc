@@ -29,7 +29,8 @@ constexpr int64_t kCountingReportMs = 10'000;
 // A Stat gives the counter modulo this number.
 constexpr int64_t kStatCounterRange = int64_t{1} << 31;
 constexpr const char* kBeyondCounting =
-    "the server cannot set that number, and counting up ends at 2147483647";
+    "the server cannot set that number (topod needs feature level 7), and counting up ends at "
+    "2147483647";
 
 Result<void> search_keeper_counters(Znodes& znodes, std::span<CounterReading> readings) {
   std::deque<std::pair<CounterReading*, KeeperCounterSearch>> open;
@@ -64,7 +65,12 @@ client::Request counting_request(const std::string& path, int64_t count) {
 }
 
 // Returns why a request was refused, without its path.
-std::string counter_refusal(ErrorCode code) { return Failure(client::Error{.code = code}).what; }
+std::string counter_refusal(ErrorCode code) {
+  const char* advice = code == ErrorCode::kNoAuth ? ". Raising a counter needs the permissions to "
+                                                    "create and delete children, or the superuser"
+                                                  : "";
+  return Failure(client::Error{.code = code}).what + advice;
+}
 
 ErrorCode outcome_of_multi(const client::Result<client::Reply>& reply) {
   if (!reply) return reply.error().code;
@@ -185,7 +191,8 @@ Result<std::vector<CounterGoal>> predict_low_counters(const Context& context, Zn
                   [](const auto& goal) { return goal.next <= state::counter_max(goal.path); });
   } else if (to_count >= kReportedRemainder) {
     context.warn(fmt::format(
-        "{} cannot set sequence counters, so a child would be created and deleted {} times",
+        "{} cannot set sequence counters (topod needs feature level 7), so a child would be "
+        "created and deleted {} times",
         znodes.addresses(), to_count));
   }
   for (CounterGoal& goal : goals) goal.refusal = kBeyondCounting;
@@ -280,9 +287,10 @@ void CounterRaiser::report_progress(const Znodes& znodes, std::span<const Counte
   const double ms_each = static_cast<double>(counting_ms_) / static_cast<double>(counted_);
   const CounterGoal& first = *std::ranges::find_if(goals, &CounterGoal::is_open);
   context_.warn(fmt::format(
-      "{} cannot set sequence counters, so they are counted up: {} is at {} of {}; about {} left",
+      "{} cannot set sequence counters (topod needs feature level 7), so they are counted up: {} "
+      "is at {} of {}; about {} left{}",
       znodes.addresses(), first.path, first.current, first.next,
-      age_text(static_cast<int64_t>(ms_each * static_cast<double>(remaining)))));
+      age_text(static_cast<int64_t>(ms_each * static_cast<double>(remaining))), advice_));
 }
 
 }  // namespace topod::ctl

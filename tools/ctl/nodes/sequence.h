@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tools/ctl/base/result.h"
@@ -60,7 +61,9 @@ struct CounterGoal {
 // progress on standard error.
 class CounterRaiser {
  public:
-  explicit CounterRaiser(const Context& context) : context_(context) {}
+  // `advice` is appended to each report of progress.
+  explicit CounterRaiser(const Context& context, std::string advice = "")
+      : context_(context), advice_(std::move(advice)) {}
 
   // Does a bounded part of the work, and updates the goals. It may be repeated after a failure.
   [[nodiscard]] Result<void> step(Znodes& znodes, std::span<CounterGoal> goals);
@@ -72,6 +75,7 @@ class CounterRaiser {
   void report_progress(const Znodes& znodes, std::span<const CounterGoal> goals);
 
   const Context& context_;
+  const std::string advice_;
   // This number is appended to the child's name, once a client's znode has had that name.
   int64_t name_conflicts_ = 0;
   int64_t counted_ = 0;

@@ -166,11 +166,13 @@ Result<Exported> read_side(Context& context, const std::string& word) {
 }
 
 // Keys from etcd are compared at their own paths, if the other side includes those.
-void align_keys(Exported& keys, const Exported& other) {
-  if (keys.is_from_etcd && is_below(keys.root, other.root) &&
+Result<void> align_keys(Exported& keys, const Exported& other) {
+  if (!keys.is_from_etcd) return {};
+  if (is_below(keys.root, other.root) &&
       other.nodes.contains(relative_to_root(other.root, keys.root))) {
     widen_to_prefix(keys, other.root);
   }
+  return other.is_from_etcd ? Result<void>() : refuse_siblings(keys, other.root);
 }
 
 // Returns the left and the right side. With --at or --from, the left one is in the past tree.
@@ -187,8 +189,8 @@ Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOpt
     TRY(check_cell(context, source, parse_source(options.right)));
     Exported left = TRY(read_side(context, options.left));
     Exported right = TRY(read_side(context, options.right));
-    align_keys(left, right);
-    align_keys(right, left);
+    TRY(align_keys(left, right));
+    TRY(align_keys(right, left));
     return std::pair(std::move(left), std::move(right));
   }
   context.route_by(source.path);

@@ -110,4 +110,25 @@ void widen_to_prefix(Exported& exported, const std::string& prefix) {
   add_directories_above(between, exported.nodes);
 }
 
+Result<void> refuse_siblings(const Exported& keys, const std::string& prefix) {
+  if (!is_below(prefix, keys.root)) return {};
+  std::string sibling;
+  for (const auto& [relative, node] : keys.nodes) {
+    if (!node.data) continue;
+    const std::string path = path_below(keys.root, relative);
+    if (!path.starts_with(prefix)) return {};
+    if (sibling.empty() && !is_within(path, prefix)) sibling = path;
+  }
+  return failure(ExitCode::kUsage, "etcdctl has also found the key " + sibling +
+                                       ", which is not below " + prefix +
+                                       ". Run etcdctl again with the prefix " + prefix + "/");
+}
+
+void drop_mirrored_leases(Exported& keys, const Exported& there) {
+  std::erase_if(keys.nodes, [&](const auto& key) {
+    const auto copy = there.nodes.find(key.first);
+    return key.second.is_ephemeral && copy != there.nodes.end() && !copy->second.is_ephemeral;
+  });
+}
+
 }  // namespace topod::ctl

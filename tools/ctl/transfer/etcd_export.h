@@ -19,4 +19,12 @@ namespace topod::ctl {
 // prefix that it was given, which may be shorter than the path that all keys share.
 void widen_to_prefix(Exported& exported, const std::string& prefix);
 
+// Fails if etcdctl was given this path as a prefix, and has also found keys beside it, as it finds
+// /vitess2 for /vitess.
+[[nodiscard]] Result<void> refuse_siblings(const Exported& keys, const std::string& prefix);
+
+// Removes each key with a lease that is permanent in `there`, so that an import with --delete
+// deletes that copy. `etcdctl make-mirror` copies such keys without their leases.
+void drop_mirrored_leases(Exported& keys, const Exported& there);
+
 }  // namespace topod::ctl

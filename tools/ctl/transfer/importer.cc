@@ -326,7 +326,11 @@ Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
   // ACLs come last, because they may forbid the other steps.
   TRY(take_steps(znodes, plan, wanted, 0, middle).map_error(incomplete));
   std::vector<CounterGoal> goals = plan.counts;
-  TRY(CounterRaiser(context).finish(znodes, goals).map_error(incomplete));
+  std::string if_interrupted;
+  if (std::ranges::any_of(plan.steps, &ImportStep::acls_come_later)) {
+    if_interrupted = ". Until then, new parents have a temporary ACL that allows writes";
+  }
+  TRY(CounterRaiser(context, if_interrupted).finish(znodes, goals).map_error(incomplete));
   TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()).map_error(incomplete));
   std::erase_if(goals, [](const CounterGoal& goal) { return goal.current >= goal.next; });
   return goals;
@@ -337,7 +341,7 @@ Result<void> refuse_low_counters(const Context& context, const std::vector<Count
   for (const CounterGoal& goal : low) context.warn(goal.low_text());
   return failure(ExitCode::kFindings,
                  "the znodes were written, but " + count_text(low.size(), "sequence counter") +
-                     " stayed low. Remove the cause, and run the same command again");
+                     " stayed low. If you can remove the cause, run the same command again");
 }
 
 Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan, const Exported& wanted) {

@@ -6,6 +6,10 @@ namespace topod::ctl {
 
 std::string Omissions::text() const {
   std::string text = "not carried over: ";
+  if (is_from_etcd) {
+    if (ephemerals > 0) text += count_text(ephemerals, "key") + " with a lease, ";
+    return text + "versions and revisions";
+  }
   if (versions > 0) text += "the data versions of " + count_text(versions, "znode") + ", ";
   if (ephemerals > 0) text += count_text(ephemerals, "ephemeral") + ", ";
   text += "ACL versions, zxids, timestamps and quotas";

@@ -16,6 +16,7 @@ struct Omissions {
   bool loses_types = true;
   // Keeper stores null data as empty data.
   bool loses_null = false;
+  bool is_from_etcd = false;  // the text uses etcd's terms
 
   [[nodiscard]] std::string text() const;
   // Returns a list of stable names.
