@@ -9,7 +9,7 @@ from harness.server import Apache, Topod
 from topoctl.test_mirror import Mirror
 from topoctl.tool import DEADLINE, make_path, run_tool
 
-from .tools import MigrationCase, count_up, cut_over, opcode_of
+from .tools import MigrationCase, count_up, cut_over, opcode_of, set_counter
 
 
 def world(perms):
@@ -44,9 +44,9 @@ class ProtectedParents(MigrationCase):
 
     def test_the_first_copy_has_children_counters_and_acls(self):
         self.old.set_acl('/app', world(Perms.READ))
-        for target in Topod(), Apache():
+        for kind in Topod, Apache:
             for options in [], ['--poll', '--look-every', 1000]:
-                with self.subTest(target=target.name, options=options), type(target)() as server:
+                with self.subTest(target=kind.name, options=options), kind() as server:
                     done = cut_over(self.source, server, '/app', *options)
                     self.assertNotIn('temporary', done.err)
                     self.assert_equal(server)
@@ -82,6 +82,74 @@ class ProtectedParents(MigrationCase):
         self.assertIn('remains on 1 znode, for example /app/a',
                       mirror.end(code=128 + signal.SIGTERM)[1])
         cut_over(self.source, target, '--overwrite')
+        self.assert_equal(target)
+
+    def test_an_acl_that_cannot_be_replaced_is_a_difference(self):
+        target = self.start(Topod())
+        make_path(target.client, '/app/a/b', b'one')
+        target.client.set_acl('/app/a', world(Perms.READ))
+        done = cut_over(self.source, target, '--overwrite', code=7)
+        self.assertIn('or as the superuser', done.err)
+        self.assertNotIn('temporary', done.err)
+
+    def test_a_read_only_leaf_may_be_replaced_in_one_transaction(self):
+        def create(data):
+            return records.create('/app/leaf', data, world(Perms.READ))
+        self.old.multi(create(b'one'))
+        for target in self.start(Topod()), self.start(Apache()):
+            mirror = self.mirror(self.source, target, '/app')
+            self.old.multi(records.delete('/app/leaf'), create(target.name.encode()))
+            mirror.signal(signal.SIGUSR2)
+            self.assertNotIn('denied', mirror.end()[1])
+            self.assert_equal(target)
+
+    def test_a_leaf_that_cannot_be_replaced_stays(self):
+        self.old.set_acl('/app/a/b', world(Perms.READ | Perms.WRITE))
+        target = self.start(Topod())
+        make_path(target.client, '/app/a/b', b'old')
+        count_up(target.client, '/app/a', 5)
+        target.client.set_acl('/app/a/b', world(Perms.READ))
+        target.client.set_acl('/app/a', world(Perms.READ | Perms.WRITE))
+        done = cut_over(self.source, target, '--overwrite', code=7)
+        self.assertRegex(done.err, 'not cut over: 1 difference, .*/app/a/b: permission denied')
+        self.assertEqual(done.err.count('overwritten'), 1)
+        self.assertEqual(target.client.get_data('/app/a/b')[0], b'old')
+
+    def test_a_write_after_an_acl_has_opened_is_no_difference(self):
+        self.old.set_acl('/app', world(Perms.READ | Perms.ADMIN))
+        target = self.start(Topod())
+        mirror = self.mirror(self.source, target, '--look-every', 1000)
+        mirror.await_report(lambda _: len(target.client.get_acl('/app')[0]) == 1)
+        self.old.set_acl('/app', records.OPEN_ACL)
+        self.old.create('/app/new')
+        mirror.await_report(lambda _: 'new' in target.client.get_children('/app'))
+        self.old.set_data('/app', b'two')
+        mirror.signal(signal.SIGUSR2)
+        self.assertNotIn('denied', mirror.end()[1])
+        self.assert_equal(target)
+
+    def test_a_parent_may_be_opened_for_a_change_and_closed_again(self):
+        closed = world(Perms.READ | Perms.ADMIN)
+        self.old.create('/app/old')
+        self.old.set_acl('/app', closed)
+        target = self.start(Topod())
+        mirror = self.mirror(self.source, target, '--look-every', 1000)
+        mirror.await_report(lambda _: target.client.get_acl('/app')[0] == closed)
+        mirror.signal(signal.SIGSTOP)
+        self.old.set_acl('/app', records.OPEN_ACL)
+        self.old.multi(records.create('/app/new'), records.delete('/app/old'))
+        self.old.set_acl('/app', closed)
+        mirror.signal(signal.SIGCONT)
+        mirror.signal(signal.SIGUSR2)
+        self.assertNotIn('denied', mirror.end()[1])
+        self.assert_equal(target)
+
+    def test_a_long_copy_tells_of_its_temporary_acls(self):
+        self.old.create('/app/queue')
+        set_counter(self.old, '/app/queue', 60_000)
+        target = self.start(Topod(config={'featureLevelMax': 6}))
+        done = run_tool('copy', f'{self.source.address}/app', f'{target.address}/app')
+        self.assertIn('new parents have a temporary ACL', done.err)
         self.assert_equal(target)
 
     def test_with_credentials_a_temporary_acl_admits_nobody_else(self):

@@ -1,6 +1,7 @@
 """What ends a cut-over, what it reads, and how it is repeated."""
 
 import itertools
+import shutil
 import signal
 import threading
 
@@ -73,6 +74,21 @@ class CutOver(MigrationCase):
         self.old.receive()
         self.assert_cuts_over(mirror)
         self.assertNotIn('locks', self.new.get_children('/'))
+        rollback = self.mirror(self.target, self.source, '--overwrite', '/app', '/locks')
+        self.new.create('/locks')
+        self.assert_cuts_over(rollback)
+        self.assertIn('locks', self.old.get_children('/'))
+        cut_over(self.source, self.target, '--overwrite', '/missing', code=4)
+
+    def test_a_zookeeper_that_returns_empty_ends_the_mirror(self):
+        source = self.start(Apache())
+        make_path(source.client, '/app/a', b'one')
+        mirror = self.mirror(source, self.target)
+        source.kill()
+        shutil.rmtree(source.data_dir / 'version-2')
+        source.start()
+        self.assertIn('it has lost data or was restored', mirror.end(code=1)[1])
+        self.assertEqual(self.new.get_data('/app/a')[0], b'one')
 
     def test_a_reaped_path_is_followed_through_a_restart_and_its_return(self):
         self.old.create_container('/locks')

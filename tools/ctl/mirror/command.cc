@@ -247,9 +247,9 @@ void MirrorRun::report() {
     const std::string behind =
         behind_ms ? fmt::format("{:.2f} s behind", static_cast<double>(*behind_ms) / kSecond)
                   : "not complete yet";
-    const std::string left = mirror_.ledger().differences() == 0
-                                 ? ""
-                                 : fmt::format(", {} differ", mirror_.ledger().differences());
+    const size_t differences = mirror_.ledger().differences();
+    const std::string left = (differences == 0 ? "" : fmt::format(", {} differ", differences)) +
+                             (trouble_.empty() ? "" : ", disconnected");
     out.print_coloured_line(
         {fmt::format("{}  {}, {:.0f} changes/s, {} waiting, {} znodes", time, behind, rate,
                      mirror_.waiting(), mirror_.ledger().znodes().size()),

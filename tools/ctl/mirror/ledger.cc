@@ -51,6 +51,7 @@ void MirrorLedger::set_state(const std::string& relative, State state) {
 
 void MirrorLedger::mark_equal(const std::string& relative) {
   set_state(relative, State::kEqual);
+  add(relative).denials = 0;
   different_.erase(relative);
 }
 

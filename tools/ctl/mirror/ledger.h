@@ -36,6 +36,8 @@ class MirrorLedger {
     uint32_t from_scan = 0;
     uint32_t to_scan = 0;
     State state = State::kEqual;
+    // The target has denied so many attempts to make the znode equal, up to a small limit.
+    uint8_t denials = 0;
     bool is_in_source : 1 = false;
     bool has_had_children : 1 = false;
     bool has_data : 1 = false;

@@ -122,10 +122,16 @@ Result<void> Mirror::must_not_have_lost_data(int64_t zxid) {
                        " to " + hex_number(zxid) + ": it has lost data or was restored" + kept);
   }
   const auto stats = TRY(from_.stats(options_.roots));
+  const bool has_any = std::ranges::any_of(stats, &std::optional<Stat>::has_value);
   for (size_t i = 0; i < stats.size(); ++i) {
     const std::string& root = options_.roots[i];
     const auto& stat = stats[i];
     if (!stat && session_ > 0 && ledger_.may_be_missing(root)) continue;
+    // A rollback has the paths of the first mirror, although one may have been reaped since.
+    if (!stat && has_any && options_.overwrite && ledger_.find(root) == nullptr) {
+      context_.warn("neither side has " + from_.path_of(root) + ". It is mirrored once it exists");
+      continue;
+    }
     if (!stat) {
       return failure(ExitCode::kNotFound,
                      from_.name() + ": there is no znode " + from_.path_of(root) + kept);

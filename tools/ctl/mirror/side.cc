@@ -11,6 +11,12 @@
 
 namespace topod::ctl {
 
+namespace {
+// A server that has lost its data refuses a session that has seen a later zxid, and never says that
+// the session has expired. A session is therefore given up after this time without a connection.
+constexpr int64_t kAbandonSessionMs = 10'000;
+}  // namespace
+
 Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) {
   if (word.starts_with("file:") || word.starts_with('.')) {
     return failure(ExitCode::kUsage,
@@ -41,7 +47,12 @@ Result<Znodes*> MirrorSide::connected() {
 
 Result<Znodes*> MirrorSide::connect() {
   if (znodes_ != nullptr) {
-    if (!is_final(znodes_->client().state())) return connected();
+    auto current = connected();
+    const int64_t now_ms = client::monotonic_ms();
+    lost_ms_ = current ? std::nullopt : std::optional(lost_ms_.value_or(now_ms));
+    const bool is_recent = now_ms - lost_ms_.value_or(now_ms) < kAbandonSessionMs;
+    if (is_recent && !is_final(znodes_->client().state())) return current;
+    lost_ms_.reset();
     context_->connections().drop(*znodes_);
     znodes_ = nullptr;
   }

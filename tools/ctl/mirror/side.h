@@ -29,7 +29,7 @@ class MirrorSide {
   // `word` is any form of --servers or CONTEXT:, optionally with a path.
   [[nodiscard]] static Result<MirrorSide> parse(Context& context, const std::string& word);
 
-  // Opens a session, unless the last one is still alive.
+  // Opens a session, unless the last one is connected or has lost its connection only recently.
   [[nodiscard]] Result<Znodes*> connect();
   // Returns the last session, or fails with kUnreachable while it has no connection.
   [[nodiscard]] Result<Znodes*> connected();
@@ -91,6 +91,7 @@ class MirrorSide {
   std::string name_;
   Znodes* znodes_ = nullptr;  // the last session
   int sessions_ = 0;
+  std::optional<int64_t> lost_ms_;  // since then, the session has had no connection
   bool is_keeper_ = false;
   std::optional<bool> tells_types_;  // in this session
   std::shared_ptr<Interruption> interruption_;

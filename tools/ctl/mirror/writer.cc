@@ -23,6 +23,9 @@ constexpr size_t kBatchBytes = size_t{16} * 1024 * 1024;
 constexpr size_t kLongRequestBytes = size_t{64} * 1024;
 // Reading so much data in a multiRead costs less than a request of its own for the Stat.
 constexpr int32_t kShortDataBytes = 2'048;
+// A denied write is first repeated, because an ACL may have changed in the source without an event.
+// After so many denials, a leaf is deleted and created again, as a client may have done.
+constexpr uint8_t kDenialsBeforeReplacing = 2;
 
 size_t data_hash(const client::Data& data) {
   return std::hash<std::string_view>()(data ? std::string_view(*data) : std::string_view());
@@ -177,6 +180,8 @@ void MirrorWriter::plan_copy(const std::string& relative, Item& item) {
     entry.has_had_children = false;
   }
   if ((is_new || item.has_read_target) && has_had_children(stat)) ledger_.queue_counter(relative);
+  item.was_opened =
+      !is_new && stat.aversion != before.from_aversion && protects_children(item.from->acls);
   if (item.has_read_target) return plan_repair(relative, item, entry, has_changed);
   if (!before.is_in_source) return add_creation(relative, item, entry);
   add_updates(relative, item, entry, stat.mzxid != before.from_mzxid,
@@ -196,16 +201,23 @@ void MirrorWriter::plan_repair(const std::string& relative, Item& item, Entry& e
   const bool is_equivalent = item.to && item.to->acls == wanted.acls &&
                              item.to->data.value_or("") == wanted.data.value_or("");
   if (is_equivalent) ledger_.held_acls().erase(relative);
+  const bool is_retry = entry.denials > 0 && entry.state == State::kEqual;
   const bool is_expected =
-      has_changed || entry.is_in_doubt || ledger_.held_acls().contains(relative);
+      has_changed || entry.is_in_doubt || is_retry || ledger_.held_acls().contains(relative);
   if (!is_equivalent && !is_expected) ++ledger_.stats().differing;
   if (!is_equivalent && !is_as_written(entry, item.to) && !may_replace(relative, entry, item))
     return;
   if (!item.to) return add_creation(relative, item, entry);
   adopt(entry, item.to->stat);
   const bool same_data = has_same_data(wanted, *item.to);
-  if (is_equivalent && same_data) return ledger_.mark_equal(relative);
-  if (may_write_) add_updates(relative, item, entry, !same_data, item.to->acls != wanted.acls);
+  const bool needs_acl = item.was_opened || item.to->acls != wanted.acls;
+  if (same_data && !needs_acl) return ledger_.mark_equal(relative);
+  if (!may_write_) return;
+  if (entry.denials == kDenialsBeforeReplacing && item.to->stat.num_children == 0) {
+    steps_.push_back({relative, client::remove_request(to_.path_of(relative), entry.to_version)});
+    return add_creation(relative, item, entry);
+  }
+  add_updates(relative, item, entry, !same_data, needs_acl);
 }
 
 void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
@@ -242,17 +254,19 @@ void MirrorWriter::plan_removal(const std::string& relative, const Item& item) {
 bool MirrorWriter::may_replace(const std::string& relative, const Entry& entry, const Item& item) {
   const char* what = item.to ? "has different content" : "was removed";
   if (!item.from) what = "exists, but not in the source";
-  const std::string text = to_.name() + ": " + to_.path_of(relative) + " " + what +
-                           (entry.to_czxid == 0 ? "" : " (changed by another client)");
+  // In a rollback, the target still has containers.
+  const bool may_be_reaped = !item.to && entry.looks_like_container();
+  const char* how =
+      may_be_reaped ? " (reaped, or by another client)" : " (changed by another client)";
+  const std::string text =
+      to_.name() + ": " + to_.path_of(relative) + " " + what + (entry.to_czxid == 0 ? "" : how);
   if (!overwrite_) {
     ++ledger_.stats().kept;
     ledger_.mark_different(relative, text + "; left unchanged (see --overwrite)");
     return false;
   }
   ++ledger_.stats().replaced;
-  // In a rollback, the target still has containers.
-  if (item.to || !entry.looks_like_container())
-    ledger_.note_client_write(to_.name(), to_.path_of(relative));
+  if (!may_be_reaped) ledger_.note_client_write(to_.name(), to_.path_of(relative));
   ledger_.warn(text + (item.from ? "; overwritten" : "; removed") + " to match " + from_.name());
   return true;
 }
@@ -351,7 +365,7 @@ void MirrorWriter::take_reply(const std::string& relative, Item& item,
     return ledger_.forget(relative);
   (reply ? item.is_written : item.has_failed) = true;
   if (!reply && reply.error().failure == client::Failure::kRefused) {
-    return take_refusal(relative, reply.error());
+    return take_refusal(relative, item, reply.error());
   }
   Entry& entry = ledger_.add(relative);
   entry.is_in_doubt = true;
@@ -360,9 +374,26 @@ void MirrorWriter::take_reply(const std::string& relative, Item& item,
   if (reply && item.has_failed && item.writes_acl) ++entry.to_aversion;
 }
 
-void MirrorWriter::take_refusal(const std::string& relative, const client::Error& error) {
-  if (error.is(ErrorCode::kNotEmpty)) return not_empty_.push_back(relative);
-  if (error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists)) return;
+bool MirrorWriter::retry_denied(const std::string& relative, Item& item) {
+  Entry& entry = ledger_.add(relative);
+  if (!std::exchange(item.is_denied, true) && entry.denials <= kDenialsBeforeReplacing) {
+    ++entry.denials;
+  }
+  if (entry.denials == 1 && !is_root(relative)) ledger_.retry(relative_parent(relative));
+  return entry.denials <= kDenialsBeforeReplacing;
+}
+
+void MirrorWriter::take_refusal(const std::string& relative, Item& item,
+                                const client::Error& error) {
+  if (error.op != OpCode::kSetData) ledger_.held_acls().erase(relative);
+  // A znode that was to be replaced is still the mirror's own.
+  if (error.op == OpCode::kDelete && item.to) adopt(ledger_.add(relative), item.to->stat);
+  if (error.is(ErrorCode::kNotEmpty) && !item.from) return not_empty_.push_back(relative);
+  for (const ErrorCode raced :
+       {ErrorCode::kBadVersion, ErrorCode::kNodeExists, ErrorCode::kNotEmpty}) {
+    if (error.is(raced)) return;
+  }
+  if (error.is(ErrorCode::kNoAuth) && retry_denied(relative, item)) return;
   if (!error.is(ErrorCode::kNoNode)) {
     const char* advice =
         error.is(ErrorCode::kNoAuth)

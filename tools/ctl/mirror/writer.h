@@ -48,6 +48,9 @@ class MirrorWriter {
     std::optional<Content> to;
     bool is_written = false;
     bool has_failed = false;
+    bool is_denied = false;
+    // The source's ACL protects the children, but may have been opened since the last read.
+    bool was_opened = false;
     bool writes_acl = false;
     bool holds_acl_back = false;
   };
@@ -76,7 +79,9 @@ class MirrorWriter {
   [[nodiscard]] Result<void> write(Items& items);
   void take_reply(const std::string& relative, Item& item,
                   const client::Result<client::Reply>& reply);
-  void take_refusal(const std::string& relative, const client::Error& error);
+  void take_refusal(const std::string& relative, Item& item, const client::Error& error);
+  // Returns false if the znode has been denied too often.
+  [[nodiscard]] bool retry_denied(const std::string& relative, Item& item);
   [[nodiscard]] Result<void> read_back(const Items& items);
   [[nodiscard]] Result<void> find_remaining_children(const std::string& relative);
   void warn_once(const std::string& what);
