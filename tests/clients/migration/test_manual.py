@@ -175,14 +175,23 @@ class Manual(unittest.TestCase):
                                   '--advertise-client-urls http://old-etcd:2379')
         self.await_success(host, 'etcdctl put /vitess/key first')
 
+    def hold_lock(self, endpoint):
+        """Returns the lease."""
+        etcdctl = f'etcdctl --endpoints={endpoint}'
+        lease = self.on('b1', f'{etcdctl} lease grant 3600').out.split()[1]
+        self.on('b1', f'{etcdctl} put --lease={lease} /vitess/locks/{lease} holder')
+        return lease
+
     def etcd(self):
         self.start_etcd('b1')
-        self.launch('b1', 'mirror', self.command('make-mirror'))
+        self.on('b1', 'etcdctl put /vitess2/key sibling')
+        self.hold_lock('old-etcd:2379')
+        self.launch('b1', 'mirror', self.command('mirror --endpoints=old'))
         self.on('b1', 'etcdctl put /vitess/gone soon')
         self.await_value('topo1', '/vitess/gone', 'soon')
         self.await_value('topo1', '/vitess/key', 'first')
         self.follow('get --prefix')
-        self.follow('topoctl diff')
+        self.assertIn('only-right  /locks', self.follow('topoctl diff', code=7))
         self.stop(['b1'], 'mirror')
         self.on('b1', 'etcdctl del /vitess/gone')
         self.follow('get --prefix')
@@ -194,10 +203,16 @@ class Manual(unittest.TestCase):
         self.follow('import vitess')
         self.follow('topoctl diff')
 
-        self.on('b1', 'topoctl put /vitess/key back')
-        self.launch('b1', 'mirror', re.sub(r'(old-etcd:2379)(.*)(topo1:2181)', r'\3\2\1',
-                                           self.command('make-mirror')))
-        self.await_success('b1', 'etcdctl get /vitess/key | grep -x back')
+        self.on('b1', 'topoctl put /vitess/key back; etcdctl put /vitess/outdated x')
+        lease = self.hold_lock('topo1:2181')
+        self.follow('del --prefix')
+        self.launch('b1', 'mirror', self.command('mirror --endpoints=topo'))
+        self.await_success('b1', 'etcdctl get --prefix /vitess/locks | grep -x holder')
+        self.follow('get --prefix')
+        self.assertIn('only-left  /locks', self.follow('topoctl diff', code=7))
+        self.on('b1', f'etcdctl --endpoints=topo1:2181 lease revoke {lease}')
+        self.await_success('b1', f'{self.command("get --prefix")}\n{self.command("topoctl diff")}')
+        self.on('b1', 'etcdctl get /vitess/key | grep -x back')
 
     def alerts(self):
         rules = (PROMETHEUS / 'topod_alerts.yml').read_text()
@@ -222,7 +237,8 @@ class Manual(unittest.TestCase):
         self.on('g1', 'echo 127.0.0.1 old-etcd >> /etc/hosts; topoctl client app --out .')
         self.start_etcd('g1')
         flags = re.search('`(--dest-cacert.*?)`', PAGE)[1]
-        self.launch('g1', 'mirror', f'{self.command("make-mirror").replace("topo1", "g1")} {flags}')
+        command = self.command('mirror --endpoints=old').replace('topo1', 'g1')
+        self.launch('g1', 'mirror', f'{command} {flags}')
         self.await_success('g1', 'topoctl get /vitess/key')
         self.assertIn('zone2', self.site.run(self.command('topoctl cells')).out)
         self.assertEqual(self.site.run(self.command('topoctl locks')).out, '')
