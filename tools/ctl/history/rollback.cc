@@ -112,7 +112,11 @@ void drop_unused_counters(Exported& wanted) {
   std::set<std::string> of_vitess;
   for (const auto& [relative, node] : wanted.nodes) {
     const std::string path = path_below(wanted.root, relative);
-    if (has_sequential_name(path)) queues.emplace(parent_of(path));
+    if (has_sequential_name(path)) {
+      queues.emplace(parent_of(path));
+    } else if (has_sequential_name("/" + std::string(name_in(path)))) {
+      of_vitess.emplace(parent_of(path));  // the name is the alias of a tablet
+    }
     const std::optional<RecordName> record = record_by_ending(path);
     if (!record) continue;
     for (std::string above(parent_of(path)); above != record->root; above = parent_of(above)) {
