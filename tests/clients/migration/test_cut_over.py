@@ -205,9 +205,30 @@ class CutOver(MigrationCase):
         mirror.await_quiet()
         self.assert_cuts_over(mirror)
 
+    def test_after_a_long_outage_new_sessions_catch_up(self):
+        relays = self.relay(self.source), self.relay(self.target)
+        mirror = self.mirror(*relays, '--look-every', 1000, '--timeout', DEADLINE)
+
+        def admit_only_a_new_session(relay):
+            def edit_request(frame):
+                # A ConnectRequest for a new session has neither a zxid nor a session id.
+                if frame[:12] + frame[16:24] != bytes(20):
+                    return None
+                relay.edit_request = relay.edit_reply = lambda frame: frame
+                return frame
+            relay.edit_request, relay.edit_reply = edit_request, lambda frame: None
+        for relay in relays:
+            admit_only_a_new_session(relay)
+        self.old.delete('/app/a')
+        count_up(self.old, self.old.create('/app/queue'), 3)
+        mirror.await_quiet()
+        self.assert_cuts_over(mirror)
+        self.assertEqual(next_number(self.new, '/app/queue'), 3)
+
     def test_it_reads_only_what_has_changed_and_finds_what_no_event_tells(self):
         for number in range(300):
             self.old.create(f'/app/{number}', b'value')
+            make_path(self.old, f'/app/a/{number}/small/directories', b'value')
         relays = self.relay(self.source), self.relay(self.target)
         mirror = self.mirror(*relays, '--overwrite', '--look-every', 1000)
         for relay in relays:
@@ -217,6 +238,10 @@ class CutOver(MigrationCase):
         self.new.set_data('/app/3', b'other')
         self.new.delete('/app/4')
         self.new.create('/app/5/extra')
+        self.old.set_acl('/app/a/1/small', OTHER_ACL)
+        self.old.set_acl('/app/a/2/small/directories', OTHER_ACL)
+        self.new.multi(records.delete('/app/a/3/small/directories'),
+                       records.create('/app/a/3/small/renamed'))
         self.assert_cuts_over(mirror)
         for relay in relays:
             self.assertLess(relay.requests.total(), 100, relay.requests)

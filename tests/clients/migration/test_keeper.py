@@ -1,5 +1,6 @@
 """topoctl against a real ClickHouse Keeper."""
 
+import signal
 import struct
 
 from harness import records
@@ -107,6 +108,16 @@ class Commands(MigrationCase):
         done = run_tool('--servers', self.keeper.address, 'import', backup, '-o', 'json')
         self.assertIn('containers', done.json['notCarriedOver'])
         self.assertIn('box', self.keeper.client.get_children('/'))
+
+    def test_small_directories_are_scanned_with_multi_reads(self):
+        for number in range(200):
+            make_path(self.keeper.client, f'/app/{number}/child')
+        relay = self.relay(self.keeper)
+        mirror = self.mirror(relay, self.topod, '--look-every', 1000)
+        relay.requests.clear()
+        mirror.signal(signal.SIGUSR2)
+        self.assertTrue(mirror.end()[0]['equal'])
+        self.assertLess(relay.requests.total(), 50, relay.requests)
 
     def test_a_keeper_without_persistent_watches_is_polled(self):
         self.add_updated_queue(self.keeper, '/queue', 10)

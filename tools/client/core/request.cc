@@ -41,6 +41,27 @@ Node read_node(JuteReader& in) {
   return node;
 }
 
+template <class T>
+Result<std::vector<Result<T>>> read_multi_results(const Reply& reply, size_t count, OpCode op,
+                                                  T (*read_record)(JuteReader&)) {
+  JuteReader in(reply.body);
+  std::vector<Result<T>> results;
+  while (results.size() < count && in.ok()) {
+    MultiHeader header;
+    header.read(in);
+    if (header.done) in.fail();
+    // Keeper puts an error into the header, and sends no record.
+    const bool has_error_record = static_cast<OpCode>(header.type) == OpCode::kError;
+    const auto error = static_cast<ErrorCode>(has_error_record ? in.read_int() : header.error);
+    if (has_error_record || error != ErrorCode::kOk) {
+      results.emplace_back(tl::unexpected(Error{.code = error, .op = op}));
+    } else {
+      results.emplace_back(read_record(in));
+    }
+  }
+  return checked(in, std::move(results));
+}
+
 bool has_ttl(CreateMode mode) {
   return mode == CreateMode::kPersistentTtl || mode == CreateMode::kPersistentSequentialTtl;
 }
@@ -108,6 +129,10 @@ Request exists_request(std::string_view path, bool watch) {
 Request children_request(std::string_view path, bool watch) {
   return request_of(OpCode::kGetChildren2, path, PathWatchRequest{path, watch},
                     watch ? Watch::kChildren : Watch::kNone);
+}
+
+Request names_request(std::string_view path) {
+  return request_of(OpCode::kGetChildren, path, PathWatchRequest{path, false});
 }
 
 Request acls_request(std::string_view path) {
@@ -180,22 +205,11 @@ Result<Node> node(const Reply& reply) {
 }
 
 Result<std::vector<Result<Node>>> multi_get_results(const Reply& reply, size_t count) {
-  JuteReader in(reply.body);
-  std::vector<Result<Node>> results;
-  while (results.size() < count && in.ok()) {
-    MultiHeader header;
-    header.read(in);
-    if (header.done) in.fail();
-    // Keeper puts an error into the header, and sends no record.
-    const bool has_error_record = static_cast<OpCode>(header.type) == OpCode::kError;
-    const auto error = static_cast<ErrorCode>(has_error_record ? in.read_int() : header.error);
-    if (has_error_record || error != ErrorCode::kOk) {
-      results.emplace_back(tl::unexpected(Error{.code = error, .op = OpCode::kGetData}));
-    } else {
-      results.emplace_back(read_node(in));
-    }
-  }
-  return checked(in, std::move(results));
+  return read_multi_results<Node>(reply, count, OpCode::kGetData, read_node);
+}
+
+Result<std::vector<Result<Names>>> multi_names_results(const Reply& reply, size_t count) {
+  return read_multi_results<Names>(reply, count, OpCode::kGetChildren, read_names);
 }
 
 Result<Children> children(const Reply& reply) {

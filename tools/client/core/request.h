@@ -71,6 +71,7 @@ struct MultiResult {
   std::string path = {};  // of create
   Stat stat = {};         // of create and set
 };
+using Names = std::vector<std::string>;
 struct Identity {
   std::string scheme;
   std::string name;  // the user's part
@@ -93,6 +94,8 @@ struct CreateOptions {
 [[nodiscard]] Request get_request(std::string_view path, bool watch = false);
 [[nodiscard]] Request exists_request(std::string_view path, bool watch = false);
 [[nodiscard]] Request children_request(std::string_view path, bool watch = false);
+// Lists children without the Stat. A multiRead accepts only this form of a listing.
+[[nodiscard]] Request names_request(std::string_view path);
 [[nodiscard]] Request acls_request(std::string_view path);
 [[nodiscard]] Request sync_request(std::string_view path);
 [[nodiscard]] Request ephemerals_request(std::string_view prefix);
@@ -102,7 +105,7 @@ struct CreateOptions {
 [[nodiscard]] Request authenticate_request(std::string_view scheme, std::string_view auth);
 // Of create, remove, set and check requests: all or nothing.
 [[nodiscard]] Request multi_request(const std::vector<Request>& operations);
-// Of get requests, which are answered at one zxid. ZooKeeper has it from version 3.6 on.
+// The get or names requests are answered at one zxid. ZooKeeper has this from version 3.6 on.
 [[nodiscard]] Request multi_get_request(const std::vector<Request>& operations);
 
 [[nodiscard]] Result<Created> created(const Reply& reply);
@@ -115,7 +118,10 @@ struct CreateOptions {
 // One per operation. If one of them was refused, all say why none took place: kOk before it,
 // kRuntimeInconsistency behind it.
 [[nodiscard]] Result<std::vector<MultiResult>> multi_results(const Reply& reply);
-// Returns the outcome of each of the `count` operations of a `multi_get_request`.
+// These return the outcome of each operation of a `multi_get_request` that had `count` get
+// requests, or `count` names requests.
 [[nodiscard]] Result<std::vector<Result<Node>>> multi_get_results(const Reply& reply, size_t count);
+[[nodiscard]] Result<std::vector<Result<Names>>> multi_names_results(const Reply& reply,
+                                                                     size_t count);
 
 }  // namespace topod::client

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <span>
 #include <utility>
 
 #include "tools/ctl/nodes/keeper.h"
@@ -13,6 +12,8 @@ namespace topod::ctl {
 namespace {
 
 constexpr size_t kScanBatch = 4'096;
+// A directory with more children gets a request of its own, which keeps multiReads short.
+constexpr int32_t kFewChildren = 32;
 
 std::vector<std::string> take_last(std::vector<std::string>& paths, size_t count) {
   const auto first = paths.end() - static_cast<ptrdiff_t>(count);
@@ -25,8 +26,8 @@ std::vector<std::string> take_last(std::vector<std::string>& paths, size_t count
 }  // namespace
 
 void MirrorScan::begin(Cursor& cursor) {
-  cursor.to_list = roots_;
-  cursor.leaves.clear();
+  cursor.queues = {};
+  cursor.queues[kListings] = roots_;
   cursor.number = ledger_.begin_scan();
   cursor.ephemerals = 0;
 }
@@ -51,63 +52,92 @@ Result<Znodes*> MirrorScan::prepare_requests(Cursor& cursor) {
   Znodes* const znodes = TRY(cursor.side.connected());
   if (cursor.checked_session != cursor.side.sessions()) {
     if (!TRY(cursor.side.named(may_send(*znodes, KeeperFeature::kMultiRead))))
-      cursor.leaves_per_request = 0;
+      cursor.reads_per_request = 0;
     cursor.checked_session = cursor.side.sessions();
   }
-  if (cursor.leaves_per_request == 0) {
-    std::ranges::move(std::exchange(cursor.leaves, {}), std::back_inserter(cursor.to_list));
+  auto& queues = cursor.queues;
+  cursor.asked_queue = kListings;
+  for (const Queue queue : {kNames, kStats}) {
+    if (cursor.reads_per_request == 0) {
+      std::ranges::move(std::exchange(queues[queue], {}), std::back_inserter(queues[kListings]));
+    }
+    if (!queues[queue].empty()) cursor.asked_queue = queue;
   }
+  const std::vector<std::string>& paths = queues[cursor.asked_queue];
+  cursor.asked_paths = std::min(paths.size(), kScanBatch);
   cursor.requests.clear();
-  cursor.asked_leaves = std::min(cursor.leaves.size(), kScanBatch);
   std::vector<client::Request> reads;
-  for (const std::string& relative : std::span(cursor.leaves).last(cursor.asked_leaves)) {
-    reads.push_back(client::get_request(cursor.side.path_of(relative)));
-    if (reads.size() < cursor.leaves_per_request && &relative != &cursor.leaves.back()) continue;
+  for (const std::string& relative : std::span(paths).last(cursor.asked_paths)) {
+    const std::string path = cursor.side.path_of(relative);
+    if (cursor.asked_queue == kListings) {
+      cursor.requests.push_back(client::children_request(path));
+      continue;
+    }
+    reads.push_back(cursor.asked_queue == kStats ? client::get_request(path)
+                                                 : client::names_request(path));
+    if (reads.size() < cursor.reads_per_request && &relative != &paths.back()) continue;
     cursor.requests.push_back(client::multi_get_request(reads));
     reads.clear();
-  }
-  const size_t listed = cursor.asked_leaves > 0 ? 0 : std::min(cursor.to_list.size(), kScanBatch);
-  for (const std::string& relative : std::span(cursor.to_list).last(listed)) {
-    cursor.requests.push_back(client::children_request(cursor.side.path_of(relative)));
   }
   return znodes;
 }
 
 Result<void> MirrorScan::receive(Cursor& cursor, const Replies& replies) {
   if (replies.empty()) return {};
-  if (cursor.asked_leaves > 0) {
-    receive_leaves(cursor, replies);
+  const auto batch = take_last(cursor.queues[cursor.asked_queue], cursor.asked_paths);
+  if (cursor.asked_queue == kListings) {
+    TRY(receive_listings(cursor, batch, replies));
   } else {
-    TRY(receive_listings(cursor, replies));
+    receive_multi_reads(cursor, batch, replies);
   }
   if (!cursor.has_paths()) queue_missing(cursor);
   return {};
 }
 
-// A znode for which the reply proves nothing is listed instead.
-void MirrorScan::receive_leaves(Cursor& cursor, const Replies& replies) {
-  const std::vector<std::string> batch = take_last(cursor.leaves, cursor.asked_leaves);
-  const size_t most = cursor.leaves_per_request;
+// A znode for which a multiRead proves nothing is listed instead.
+void MirrorScan::receive_multi_reads(Cursor& cursor, Paths batch, const Replies& replies) {
+  const size_t most = cursor.reads_per_request;
   for (size_t i = 0; i < replies.size(); ++i) {
-    const auto paths = std::span(batch).subspan(i * most, std::min(most, batch.size() - i * most));
-    const auto nodes = replies[i].and_then(
-        [&](const client::Reply& reply) { return client::multi_get_results(reply, paths.size()); });
-    if (!nodes) {
-      const size_t fewer = nodes.error().is(ErrorCode::kUnimplemented) ? 0 : most / 2;
-      cursor.leaves_per_request = std::min(cursor.leaves_per_request, fewer);
-    }
-    for (size_t k = 0; k < paths.size(); ++k) {
-      if (nodes && (*nodes)[k] && (*nodes)[k]->stat.num_children == 0) {
-        check(cursor, paths[k], (*nodes)[k]->stat);
-      } else {
-        cursor.to_list.push_back(paths[k]);
-      }
-    }
+    const Paths paths = batch.subspan(i * most, std::min(most, batch.size() - i * most));
+    const auto received = replies[i].and_then([&](const client::Reply& reply) {
+      return cursor.asked_queue == kStats ? receive_stats(cursor, paths, reply)
+                                          : receive_names(cursor, paths, reply);
+    });
+    if (received) continue;
+    const size_t fewer = received.error().is(ErrorCode::kUnimplemented) ? 0 : most / 2;
+    cursor.reads_per_request = std::min(cursor.reads_per_request, fewer);
+    std::ranges::copy(paths, std::back_inserter(cursor.queues[kListings]));
   }
 }
 
-Result<void> MirrorScan::receive_listings(Cursor& cursor, const Replies& replies) {
-  const std::vector<std::string> batch = take_last(cursor.to_list, replies.size());
+client::Result<void> MirrorScan::receive_stats(Cursor& cursor, Paths paths,
+                                               const client::Reply& reply) {
+  return client::multi_get_results(reply, paths.size()).map([&](const auto& nodes) {
+    for (size_t i = 0; i < paths.size(); ++i) {
+      if (!nodes[i] || nodes[i]->stat.num_children > kFewChildren) {
+        cursor.queues[kListings].push_back(paths[i]);
+        continue;
+      }
+      check(cursor, paths[i], nodes[i]->stat);
+      if (nodes[i]->stat.num_children != 0) cursor.queues[kNames].push_back(paths[i]);
+    }
+  });
+}
+
+client::Result<void> MirrorScan::receive_names(Cursor& cursor, Paths paths,
+                                               const client::Reply& reply) {
+  return client::multi_names_results(reply, paths.size()).map([&](const auto& names) {
+    for (size_t i = 0; i < paths.size(); ++i) {
+      if (names[i]) {
+        queue_children(cursor, paths[i], *names[i]);
+      } else {
+        cursor.queues[kListings].push_back(paths[i]);
+      }
+    }
+  });
+}
+
+Result<void> MirrorScan::receive_listings(Cursor& cursor, Paths batch, const Replies& replies) {
   Result<void> outcome;
   for (size_t i = 0; i < batch.size(); ++i) {
     const auto found = replies[i].and_then(client::children);
@@ -116,22 +146,27 @@ Result<void> MirrorScan::receive_listings(Cursor& cursor, const Replies& replies
       ledger_.queue_comparison(batch[i]);
     } else if (!found && !found.error().is(ErrorCode::kNoNode)) {
       // Even a refusal, as from an overloaded server, must not hide a subtree.
-      cursor.to_list.push_back(batch[i]);
+      cursor.queues[kListings].push_back(batch[i]);
       outcome =
           tl::unexpected(cursor.side.named({ExitCode::kUnreachable, Failure(found.error()).what}));
     }
     if (!found) continue;
     check(cursor, batch[i], found->stat);
-    const bool is_top = cursor.requests[i].path == "/";
-    for (const std::string& name : found->names) {
-      if (is_top && cursor.side.belongs_to_servers("/" + name)) continue;
-      std::string child = batch[i] + "/" + name;
-      const MirrorLedger::Entry* const entry = ledger_.find(child);
-      const bool is_leaf = entry != nullptr && entry->has_short_data && !entry->has_had_children;
-      (is_leaf ? cursor.leaves : cursor.to_list).push_back(std::move(child));
-    }
+    queue_children(cursor, batch[i], found->names);
   }
   return outcome;
+}
+
+void MirrorScan::queue_children(Cursor& cursor, const std::string& parent,
+                                const client::Names& names) {
+  const bool is_top = cursor.side.path_of(parent) == "/";
+  for (const std::string& name : names) {
+    if (is_top && cursor.side.belongs_to_servers("/" + name)) continue;
+    std::string child = parent + "/" + name;
+    const MirrorLedger::Entry* const entry = ledger_.find(child);
+    const bool is_small = entry != nullptr && entry->has_short_data;
+    cursor.queues[is_small ? kStats : kListings].push_back(std::move(child));
+  }
 }
 
 void MirrorScan::check(Cursor& cursor, const std::string& relative, const Stat& stat) {

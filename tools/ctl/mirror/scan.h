@@ -2,11 +2,13 @@
 // finds what no event reports: changed ACLs, changes during a reconnection, and writes of other
 // clients to the target. The class is not thread-safe.
 //
-// A request costs a server far more than a short value, so the Stats of small leaves come from
-// multiReads. All other znodes are listed, with pipelined requests.
+// A request costs a server far more than a short value, so multiReads fetch the Stats of small
+// znodes and the names in small directories. All other znodes are listed, with pipelined requests.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -35,27 +37,41 @@ class MirrorScan {
 
  private:
   using Replies = std::vector<client::Result<client::Reply>>;
+  // A step reads from the first of these queues that has paths.
+  enum Queue : uint8_t {
+    kStats,     // multiReads of getData
+    kNames,     // multiReads of getChildren, for znodes whose Stat is checked
+    kListings,  // one getChildren2 for each znode
+  };
   struct Cursor {
     MirrorSide& side;
-    std::vector<std::string> to_list = {};
-    std::vector<std::string> leaves = {};
-    // These requests are for the last paths of `leaves`, or of `to_list` if `asked_leaves` is 0.
+    std::array<std::vector<std::string>, kListings + 1> queues = {};
+    // The requests are for the last `asked_paths` paths of `asked_queue`.
     std::vector<client::Request> requests = {};
-    size_t asked_leaves = 0;
+    Queue asked_queue = kListings;
+    size_t asked_paths = 0;
     // This number shrinks when a multiRead fails, and is 0 for a server that takes none.
-    size_t leaves_per_request = 128;
+    size_t reads_per_request = 128;
     int checked_session = 0;
     uint32_t number = 0;
     size_t ephemerals = 0;
 
-    [[nodiscard]] bool has_paths() const { return !to_list.empty() || !leaves.empty(); }
+    [[nodiscard]] bool has_paths() const {
+      return !queues[kStats].empty() || !queues[kNames].empty() || !queues[kListings].empty();
+    }
   };
+  using Paths = std::span<const std::string>;
 
   void begin(Cursor& cursor);
   [[nodiscard]] static Result<Znodes*> prepare_requests(Cursor& cursor);
   [[nodiscard]] Result<void> receive(Cursor& cursor, const Replies& replies);
-  [[nodiscard]] Result<void> receive_listings(Cursor& cursor, const Replies& replies);
-  void receive_leaves(Cursor& cursor, const Replies& replies);
+  [[nodiscard]] Result<void> receive_listings(Cursor& cursor, Paths batch, const Replies& replies);
+  void receive_multi_reads(Cursor& cursor, Paths batch, const Replies& replies);
+  [[nodiscard]] client::Result<void> receive_stats(Cursor& cursor, Paths paths,
+                                                   const client::Reply& reply);
+  [[nodiscard]] client::Result<void> receive_names(Cursor& cursor, Paths paths,
+                                                   const client::Reply& reply);
+  void queue_children(Cursor& cursor, const std::string& parent, const client::Names& names);
   void check(Cursor& cursor, const std::string& relative, const Stat& stat);
   void check_source(const std::string& relative, const Stat& stat);
   void check_target(const std::string& relative, const Stat& stat);
