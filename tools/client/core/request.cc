@@ -176,7 +176,7 @@ Request multi_request(const std::vector<Request>& operations) {
   return request;
 }
 
-Request multi_get_request(const std::vector<Request>& operations) {
+Request multi_read_request(const std::vector<Request>& operations) {
   Request request = multi_request(operations);
   request.op = OpCode::kMultiRead;
   // The server may have closed the connection because the request was too long.

@@ -105,8 +105,8 @@ struct CreateOptions {
 [[nodiscard]] Request authenticate_request(std::string_view scheme, std::string_view auth);
 // Of create, remove, set and check requests: all or nothing.
 [[nodiscard]] Request multi_request(const std::vector<Request>& operations);
-// The get or names requests are answered at one zxid. ZooKeeper has this from version 3.6 on.
-[[nodiscard]] Request multi_get_request(const std::vector<Request>& operations);
+// A multiRead answers several get or names requests at one zxid. It needs ZooKeeper 3.6 or later.
+[[nodiscard]] Request multi_read_request(const std::vector<Request>& operations);
 
 [[nodiscard]] Result<Created> created(const Reply& reply);
 [[nodiscard]] Result<Stat> stat_of(const Reply& reply);  // set, exists, set_acls
@@ -118,7 +118,7 @@ struct CreateOptions {
 // One per operation. If one of them was refused, all say why none took place: kOk before it,
 // kRuntimeInconsistency behind it.
 [[nodiscard]] Result<std::vector<MultiResult>> multi_results(const Reply& reply);
-// These return the outcome of each operation of a `multi_get_request` that had `count` get
+// The next two functions return the outcome of each operation of a multiRead that had `count` get
 // requests, or `count` names requests.
 [[nodiscard]] Result<std::vector<Result<Node>>> multi_get_results(const Reply& reply, size_t count);
 [[nodiscard]] Result<std::vector<Result<Names>>> multi_names_results(const Reply& reply,

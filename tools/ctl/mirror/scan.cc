@@ -76,7 +76,7 @@ Result<Znodes*> MirrorScan::prepare_requests(Cursor& cursor) {
     reads.push_back(cursor.asked_queue == kStats ? client::get_request(path)
                                                  : client::names_request(path));
     if (reads.size() < cursor.reads_per_request && &relative != &paths.back()) continue;
-    cursor.requests.push_back(client::multi_get_request(reads));
+    cursor.requests.push_back(client::multi_read_request(reads));
     reads.clear();
   }
   return znodes;

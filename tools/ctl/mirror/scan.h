@@ -40,7 +40,7 @@ class MirrorScan {
   // A step reads from the first of these queues that has paths.
   enum Queue : uint8_t {
     kStats,     // multiReads of getData
-    kNames,     // multiReads of getChildren, for znodes whose Stat is checked
+    kNames,     // multiReads of getChildren, for znodes whose Stat has been checked
     kListings,  // one getChildren2 for each znode
   };
   struct Cursor {

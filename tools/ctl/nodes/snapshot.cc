@@ -51,7 +51,7 @@ Result<std::optional<Tried>> read_at_once(Znodes& znodes, std::vector<Znode>& al
   std::vector<client::Request> reads;
   reads.reserve(all.size());
   for (const Znode& znode : all) reads.push_back(client::get_request(znode.path));
-  const auto reply = znodes.client().call(client::multi_get_request(reads));
+  const auto reply = znodes.client().call(client::multi_read_request(reads));
   const bool is_lost = !reply && reply.error().failure == client::Failure::kConnectionLost;
   if (is_lost || (!reply && reply.error().is(ErrorCode::kUnimplemented))) return std::nullopt;
   if (!reply) return tl::unexpected(reply.error());
