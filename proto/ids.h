@@ -54,6 +54,8 @@ using ServerId = StrongId<struct ServerTag, uint32_t>;
 using Incarnation = StrongId<struct IncarnationTag, uint64_t>;
 // A client connection, numbered from 1 within one incarnation of one server.
 using ConnectionId = StrongId<struct ConnectionTag, uint64_t>;
+// A client, among which a server shares its time: a hash of a certificate, a login or an address.
+using ClientId = StrongId<struct ClientTag, uint64_t>;
 // One authenticated connection to another member, numbered within one run of this server.
 using LinkId = StrongId<struct LinkTag, uint64_t>;
 // Tells a data directory from one that replaced it; drawn at random when it is made.

@@ -29,7 +29,7 @@ inline constexpr uint32_t kMaxConnectionsPerAddress = 0;
 inline constexpr uint32_t kMaxOutstandingPerConnection = 1'000;
 // Requests of all connections that may wait for the log ("globalOutstandingLimit"): beyond it,
 // reading pauses on each connection that has at least one outstanding. The default is four batches
-// of the log: a deeper queue adds no throughput, and delays the writes of quiet clients.
+// of the log. How many of them are admitted to the log is up to server/fairness/log_window.h.
 inline constexpr uint32_t kMaxOutstandingTotal = 4'096;
 // Bytes of waiting requests of all connections ("maxOutstandingBytes"); beyond it, as above.
 inline constexpr size_t kMaxOutstandingBytes = size_t{4} * 1024 * 1024;
@@ -38,9 +38,8 @@ inline constexpr size_t kMaxOutstandingBytes = size_t{4} * 1024 * 1024;
 inline constexpr uint32_t kMaxOvertakenReads = 32;
 // Identities that a connection may prove: they are copied into each of its writes.
 inline constexpr size_t kMaxAuthIdBytes = 16 * 1024;
-// The requests of a connection are carried out for this long before others have their turn, and
-// those of all connections before replies and heartbeats are sent: about as long, plus the last
-// request.
+// A turn takes inputs for at most this long, plus the last request. Its counted budget
+// (server/loop/request_intake.h) usually ends much sooner.
 inline constexpr int64_t kFrameBudgetMs = 5;
 // Bytes of long answers that are made in one turn of the loop, and that are given to sockets, apart
 // from the last one.

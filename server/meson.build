@@ -14,6 +14,7 @@ subdir('sasl')
 subdir('state')
 subdir('system')
 subdir('tls')
+subdir('fairness')
 subdir('zab')
 
 # Each library is one unity unit, and each unit compiles the templates of asio, protobuf and nlohmann
@@ -22,7 +23,8 @@ subdir('zab')
 # topoctl links these two as well. They refer to each other.
 core_needs = [storage_dep, tls_session_dep, etcd_dep, peer_dep, asio_dep, fmt_dep, gssapi_dep,
   json_dep, spdlog_dep]
-core_lib = static_library('core', state_sources, zab_sources, replica_sources, recovery_sources,
+core_lib = static_library('core',
+  state_sources, fairness_sources, zab_sources, replica_sources, recovery_sources,
   kwargs : hot_code,
   dependencies : core_needs)
 support_lib = static_library('support',

@@ -160,6 +160,8 @@ namespace topod {
   X(EtcdLeaseKeepsKey, "a lease takes a key along that has left it")                            \
   X(EtcdReadUnconfirmed, "a range shows what is applied, whatever the leader has committed")    \
   X(EtcdExpiringRenewed, "a renewal is confirmed while the expiry of its lease is under way") \
+  X(FloodHoldsQuietWrites, "writes are admitted to the log in the order of their arrival")      \
+  X(WindowIgnoresDelay, "the window of the log grows although its entries only wait longer")    \
   X(EtcdRenewalsLost, "a leader does not hear which leases its followers' clients renew")       \
   X(EtcdLocksApart, "locks of etcd's clients do not stand in ZooKeeper's queues")
 // clang-format on

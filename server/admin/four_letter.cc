@@ -67,6 +67,17 @@ std::string identity_text(const Stats& stats) {
   return text;
 }
 
+std::vector<MntrMetric> mntr_lines(std::string_view version, const Stats& stats,
+                                   const AdminSource& source, const Reader& reader) {
+  auto lines = mntr_stats(version, stats, source.machine_stats(), quotas_for(reader, source));
+  if (reader.scope == Reader::Scope::kAll) {
+    for (const auto& [prefix, bytes] : source.exceeding_prefixes()) {
+      lines.push_back({prefix.substr(1) + "_share_exceeded_bytes", static_cast<int64_t>(bytes)});
+    }
+  }
+  return lines_for_reader(std::move(lines), stats, reader.is_operator);
+}
+
 // Of a listing this returns the first piece, and sets `rest`.
 std::string text_of(Word word, const Stats& stats, const AdminSource& source, const Reader& reader,
                     MoreText& rest) {
@@ -88,10 +99,8 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, co
     case Word::kHash: return hash_text(source.digest_log());
     case Word::kIsro: return isro_text(stats);
     case Word::kLcks: return start(source.etcd_locks());
-    case Word::kMntr:
-      return mntr_text(lines_for_reader(
-          mntr_stats(version, stats, source.machine_stats(), quotas_for(reader, source)), stats,
-          reader.is_operator));
+    case Word::kLeas: return start(source.etcd_leases());
+    case Word::kMntr: return mntr_text(mntr_lines(version, stats, source, reader));
     case Word::kRuok: return "imok";
     case Word::kSrst: return "Server stats reset.\n";
     case Word::kSrvr: return srvr_text(version, stats) + status_text(stats);
@@ -145,8 +154,8 @@ uint32_t Whitelist::bits_of(std::span<const std::string> names) {
   for (const std::string& name : names) {
     if (const std::optional<Word> word = parse_word(name)) bits |= bit_of(*word);
   }
-  // These two show for etcd clients what cons and wchc show for ZooKeeper clients.
-  if ((bits & bit_of(Word::kCons)) != 0) bits |= bit_of(Word::kLcks);
+  // These show for etcd clients what cons and wchc show for ZooKeeper clients.
+  if ((bits & bit_of(Word::kCons)) != 0) bits |= bit_of(Word::kLcks) | bit_of(Word::kLeas);
   if ((bits & bit_of(Word::kWchc)) != 0) bits |= bit_of(Word::kWche);
   return bits;
 }

@@ -33,6 +33,7 @@ enum class Word {
   kHash,
   kIsro,
   kLcks,
+  kLeas,
   kMntr,
   kPast,
   kRuok,

@@ -257,6 +257,8 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
                stats.port.sessionless_closed);
   list.ours("slow_readers_closed", stats.port.slow_readers_closed);
   list.ours("etcd_connections", stats.port.etcd.connections);
+  list.ours("etcd_leases", stats.leases);
+  list.ours("enforces_quota", stats.enforces_quota);
   list.ours("soft_quota_exceeded", stats.soft_quota_excesses);
   list.ours("watches_refused", stats.watches_refused);
   list.ours("watch_events_sent", stats.clients.notifications + stats.etcd_watch_events);
@@ -308,6 +310,7 @@ std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
     if (quota.fullest_percent > 0) {
       list.push_back({quota.name + "_quota_fullest_percent", quota.fullest_percent});
     }
+    if (quota.is_unenforced) list.push_back({quota.name + "_quota_unenforced", int64_t{1}});
   }
   for (const Summary& summary : summaries_of(stats)) add_summary(summary, list);
   return list;

@@ -138,6 +138,8 @@ struct Stats {
   uint64_t data_bytes = 0;
   uint64_t sessions = 0;
   uint64_t local_sessions = 0;  // known to this server alone
+  uint64_t leases = 0;
+  bool enforces_quota = false;  // for every client, and not only for confined ones
   uint64_t soft_quota_excesses = 0;
   loop::MemoryStats memory;
 

@@ -123,6 +123,8 @@ struct NamespaceQuota {
   int64_t count_usage = 0;
   int64_t bytes_usage = 0;
   int64_t fullest_percent = 0;  // of any one limit: sums hide that
+  // A hard limit does not bind the clients that write here.
+  bool is_unenforced = false;
 };
 
 class AdminSource {
@@ -132,6 +134,10 @@ class AdminSource {
   [[nodiscard]] virtual Stats stats() const = 0;
   [[nodiscard]] virtual MachineStats machine_stats() const = 0;
   [[nodiscard]] virtual std::vector<NamespaceQuota> quotas() const = 0;
+  // Returns the prefixes that exceed their shares of the memory, with the bytes that they hold.
+  [[nodiscard]] virtual std::vector<std::pair<std::string, size_t>> exceeding_prefixes() const {
+    return {};
+  }
   [[nodiscard]] virtual int64_t trace_mask() const = 0;
   [[nodiscard]] virtual Settings settings() const = 0;
   [[nodiscard]] virtual DirectorySizes directory_sizes() const = 0;
@@ -150,8 +156,9 @@ class AdminSource {
   [[nodiscard]] virtual std::map<std::string, std::set<SessionId>> watches_by_path(
       state::Cursor&) const = 0;
 
-  // The answers to lcks and wche.
+  // The answers to lcks, leas and wche.
   [[nodiscard]] virtual LongText etcd_locks() const = 0;
+  [[nodiscard]] virtual LongText etcd_leases() const = 0;
   [[nodiscard]] virtual LongText etcd_watches() const = 0;
 
   // Oldest first; those that the server remembers.

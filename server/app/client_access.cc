@@ -16,12 +16,41 @@ ClientAccess::Change ClientAccess::follow(const state::State& state) {
   const Zxid written = is_there ? state.tree.fields(slot).mzxid : Zxid();
   const bool is_named = state.tree.find(state::kClusterPath) != state::kNoNode;
   const bool has_opted = std::exchange(is_in_deployment_, is_named) != is_named;
+  const bool is_first = !written_;
   if (std::exchange(written_, written) == written)
     return has_opted ? Change::kAuthorities : Change::kNone;
-  const std::string sole_authority = list_.sole_authority;
-  list_ = join::ClientList::parse(is_there ? state.tree.data(slot).value_or("") : "");
-  return has_opted || list_.sole_authority != sole_authority ? Change::kAuthorities
-                                                             : Change::kClients;
+  const join::ClientList before = std::exchange(
+      list_, join::ClientList::parse(is_there ? state.tree.data(slot).value_or("") : ""));
+  if (!is_first) note_revocations(before);
+  return has_opted || list_.sole_authority != before.sole_authority ? Change::kAuthorities
+                                                                    : Change::kClients;
+}
+
+// A cell lists the confined clients of the global ensemble without their credentials, so only the
+// times tell whether one of them is revoked.
+void ClientAccess::note_revocations(const join::ClientList& before) {
+  const auto is_in_use = [&](const std::string& prefix) {
+    return std::ranges::any_of(list_.clients, [&](const auto& other) {
+      return other.second.rights.prefix == prefix && other.second.made_s > other.second.revoked_s;
+    });
+  };
+  for (const auto& [name, client] : list_.clients) {
+    const auto known = before.clients.find(name);
+    if (client.revoked_s <= (known == before.clients.end() ? 0 : known->second.revoked_s)) continue;
+    const std::string& prefix = client.rights.prefix;
+    revoked_.push_back({{replica::client_of(state::kSchemeX509, "CN=" + name),
+                         replica::client_of(state::kSchemeDigest, name)},
+                        client.revoked_s,
+                        prefix.empty() || is_in_use(prefix) ? "" : prefix});
+  }
+}
+
+std::set<std::string> ClientAccess::prefixes() const {
+  std::set<std::string> prefixes;
+  for (const auto& [name, client] : list_.clients) {
+    if (!client.rights.prefix.empty()) prefixes.insert(client.rights.prefix);
+  }
+  return prefixes;
 }
 
 void ClientAccess::tick(int64_t now_s) {

@@ -5,9 +5,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "server/config/config.h"
 #include "server/join/client_list.h"
+#include "server/replica/connection.h"
 #include "server/state/state.h"
 
 namespace topod::server {
@@ -24,6 +29,10 @@ class ClientAccess {
   };
   // Returns what has changed since the last call.
   [[nodiscard]] Change follow(const state::State& state);
+  // Returns the clients whose revocation is new in the list. The list at startup has none.
+  [[nodiscard]] std::vector<replica::RevokedClient> take_revoked() {
+    return std::exchange(revoked_, {});
+  }
   // Of the file that `digestUsersFile` names.
   void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }
   // Warns, once a day, of certificates that end soon.
@@ -32,14 +41,18 @@ class ClientAccess {
   [[nodiscard]] const join::ClientList& list() const { return list_; }
   [[nodiscard]] bool is_in_deployment() const { return is_in_deployment_; }
   [[nodiscard]] tls::Withdrawn withdrawn() const { return list_.withdrawn(); }
+  [[nodiscard]] std::set<std::string> prefixes() const;
   // Who may log in by digest. Nothing: whoever says so.
   [[nodiscard]] std::optional<state::DigestUsers> digest_users() const;
 
  private:
+  void note_revocations(const join::ClientList& before);
+
   const config::Config& config_;
   std::optional<Zxid> applied_;  // when the list was looked at
   std::optional<Zxid> written_;  // the list that is known
   join::ClientList list_;
+  std::vector<replica::RevokedClient> revoked_;
   bool is_in_deployment_ = false;
   std::optional<state::DigestUsers> users_of_file_;
   int64_t warning_due_s_ = 0;

@@ -153,6 +153,10 @@ void Credentials::follow_client_list() {
   }
   expiry_.set_clients(access_.list());
   follow_client_keys(change == ClientAccess::Change::kAuthorities);
+  users_.replica->set_listed_prefixes(access_.prefixes());
+  for (const replica::RevokedClient& revoked : access_.take_revoked()) {
+    users_.replica->client_revoked(revoked);
+  }
 }
 
 // topoctl reads the state of a rotation right after it has changed the CA or the client list.

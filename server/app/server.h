@@ -40,6 +40,7 @@
 #include "server/recovery/startup.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
+#include "server/system/core_sharing.h"
 #include "server/system/entropy.h"
 #include "server/system/service_manager.h"
 
@@ -115,6 +116,7 @@ class Server {
   std::optional<loop::DiskMonitor> disk_monitor_;
   std::optional<loop::Housekeeper> housekeeper_;
   std::optional<loop::Archiver> archiver_;
+  system::CoreSharing core_sharing_{clock_};
   loop::MemoryMonitor memory_monitor_;
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;

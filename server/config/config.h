@@ -30,9 +30,9 @@ namespace topod::config {
 
 inline constexpr std::string_view kEveryWord = "*";
 // All four-letter words there are.
-inline constexpr std::array<std::string_view, 21> kFourLetterWords = {
-    "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "lcks", "mntr",
-    "past", "ruok", "srst", "srvr", "stat", "stmk", "wchc", "wche", "wchp", "wchs"};
+inline constexpr std::array<std::string_view, 22> kFourLetterWords = {
+    "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "lcks", "leas",
+    "mntr", "past", "ruok", "srst", "srvr", "stat", "stmk", "wchc", "wche", "wchp", "wchs"};
 
 // Where ZooKeeper serves its metrics and its AdminServer, unless it is told otherwise.
 inline constexpr int32_t kMetricsPort = 7000;

@@ -339,7 +339,7 @@ void Session::take_message(int32_t stream, Call& call, std::string_view message)
   if (may_give()) {
     give(stream, call, message);
   } else {
-    give_later({stream, std::string(message)});
+    give_later(call, {stream, std::string(message)});
   }
 }
 
@@ -352,7 +352,7 @@ void Session::client_ended(int32_t stream, Call& call) {
   } else if (may_give()) {
     give(stream, call, call.request);
   } else {
-    give_later({stream, std::move(call.request)});
+    give_later(call, {stream, std::move(call.request)});
   }
   call.request.reset();
 }
@@ -439,8 +439,8 @@ size_t Session::gathered_bytes_max() const {
 
 // ---- to the service -----------------------------------------------------------------------------
 
-bool Session::may_give() const {
-  return !is_paused_ && waiting_.empty() && unsent_answers_bytes_ <= limits_.unsent_pause_bytes;
+bool Session::has_service_room() const {
+  return !is_paused_ && unsent_answers_bytes_ <= limits_.unsent_pause_bytes;
 }
 
 void Session::forget_unsent(Call& call) {
@@ -463,34 +463,35 @@ void Session::give(int32_t stream, Call& call, const std::optional<std::string_v
   }
 }
 
-void Session::give_later(Waiting waiting) {
+void Session::give_later(const Call& call, Waiting waiting) {
   waiting_bytes_ += waiting.bytes();
-  waiting_.push_back(std::move(waiting));
+  const bool is_renewal = call.method == replica::EtcdMethod::kLeaseKeepAlive;
+  (is_renewal ? waiting_renewals_ : waiting_).push_back(std::move(waiting));
 }
 
 // A request without a body uses no window, so a client could otherwise add and reset them without
 // end. The queue is searched only after a number of closed streams that pays for the search.
 void Session::drop_waiting_of_closed() {
-  if (++closed_since_search_ <= waiting_.size() / 2) return;
+  if (++closed_since_search_ <= waiting_count() / 2) return;
   closed_since_search_ = 0;
-  std::erase_if(waiting_, [&](const Waiting& waiting) {
+  const auto forget_if_closed = [&](const Waiting& waiting) {
     if (calls_.contains(waiting.stream)) return false;
     waiting_bytes_ -= waiting.bytes();
     return true;
-  });
+  };
+  std::erase_if(waiting_, forget_if_closed);
+  std::erase_if(waiting_renewals_, forget_if_closed);
 }
 
 void Session::give_waiting() {
-  std::deque<Waiting> waiting;
-  waiting.swap(waiting_);
-  while (!waiting.empty() && may_give()) {
-    const Waiting next = std::move(waiting.front());
-    waiting.pop_front();
+  while (waiting_count() > 0 && has_service_room()) {
+    std::deque<Waiting>& queue = waiting_renewals_.empty() ? waiting_ : waiting_renewals_;
+    const Waiting next = std::move(queue.front());
+    queue.pop_front();
     waiting_bytes_ -= next.bytes();
     Call* call = find(next.stream);
     if (call != nullptr && !call->end) give(next.stream, *call, next.message);
   }
-  waiting_.swap(waiting);
   credit_connection(std::exchange(owed_bytes_, 0));
 }
 
@@ -499,10 +500,10 @@ bool Session::step() {
   bool has_told = !given_up_.empty() || !drained_.empty();
   for (const int32_t stream : std::exchange(drained_, {})) service_.drained(stream);
   for (const int32_t stream : std::exchange(given_up_, {})) service_.cancelled(stream);
-  if (!is_paused_ && (!waiting_.empty() || owed_bytes_ > 0)) {
-    const size_t waited = waiting_.size();
+  if (!is_paused_ && (waiting_count() > 0 || owed_bytes_ > 0)) {
+    const size_t waited = waiting_count();
     give_waiting();
-    has_told |= waiting_.size() < waited;
+    has_told |= waiting_count() < waited;
   }
   return has_told;
 }
@@ -658,7 +659,7 @@ void Session::closed_stream(int32_t stream) {
   if (call->is_awaited()) given_up_.push_back(stream);
   end_admission(stream, *call);
   calls_.erase(stream);
-  if (!waiting_.empty()) drop_waiting_of_closed();
+  if (waiting_count() > 0) drop_waiting_of_closed();
   regulate_windows();
 }
 
@@ -669,6 +670,7 @@ void Session::go_away() {
                         nghttp2_session_get_last_proc_stream_id(http_.get()), NGHTTP2_NO_ERROR,
                         nullptr, 0);
   waiting_.clear();
+  waiting_renewals_.clear();
   waiting_bytes_ = 0;
   for (auto& [stream, call] : calls_) {
     const bool is_worked_on = call.is_given && !is_endless(*call.method);

@@ -105,7 +105,9 @@ class Session final : public ClientSession {
   void read_messages(int32_t stream, Call& call, std::string_view bytes);
   void take_message(int32_t stream, Call& call, std::string_view message);
   void client_ended(int32_t stream, Call& call);
-  [[nodiscard]] bool may_give() const;
+  [[nodiscard]] size_t waiting_count() const { return waiting_.size() + waiting_renewals_.size(); }
+  [[nodiscard]] bool has_service_room() const;
+  [[nodiscard]] bool may_give() const { return has_service_room() && waiting_count() == 0; }
   // What is unsent is changed by `change` alone, so that it is counted.
   template <class Change>
   void change_unsent(Call& call, const Change& change) {
@@ -120,7 +122,7 @@ class Session final : public ClientSession {
   }
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
-  void give_later(Waiting waiting);
+  void give_later(const Call& call, Waiting waiting);
   void drop_waiting_of_closed();
   void give_waiting();
   void send_messages(int32_t stream, Call& call);
@@ -149,10 +151,11 @@ class Session final : public ClientSession {
   SessionLimits limits_;
   std::unordered_map<int32_t, Call> calls_;
   std::deque<Waiting> waiting_;
-  std::set<int32_t> unadmitted_;    // streams whose large request waits for its window
-  std::vector<int32_t> given_up_;   // of which the service does not know yet
-  std::vector<int32_t> drained_;    // RangeStream calls whose next page is due
-  std::deque<int32_t> converting_;  // streams with a long answer for JSON
+  std::deque<Waiting> waiting_renewals_;  // These go first, so that no lease waits for bulk work.
+  std::set<int32_t> unadmitted_;          // streams whose large request waits for its window
+  std::vector<int32_t> given_up_;         // of which the service does not know yet
+  std::vector<int32_t> drained_;          // RangeStream calls whose next page is due
+  std::deque<int32_t> converting_;        // streams with a long answer for JSON
   size_t work_bytes_ = 0;
   std::string* out_ = nullptr;  // where `write` writes to, and until it is so long
   size_t out_bytes_max_ = 0;

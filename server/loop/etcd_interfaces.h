@@ -29,6 +29,8 @@ class EtcdHandler {
                            std::string url) = 0;
   // Called right after it, for a connection with a certificate: the identities that this proves.
   virtual void etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) = 0;
+  // Returns false if the client has used up its share of the memory. Its new connection is closed.
+  [[nodiscard]] virtual bool etcd_has_memory_for(ConnectionId /*id*/) const { return true; }
   // A message (proto/etcd.proto); its bytes are gone after the call. The first one begins the call,
   // and where the method takes only one, it is complete. False: nothing more is to be given of this
   // connection until `EtcdNet::resume_etcd`.

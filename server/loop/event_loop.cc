@@ -19,6 +19,8 @@ namespace {
 constexpr int kResumeRoundsMax = 4;
 // A turn that takes longer is not reported as busy any more, so the peers replace this server.
 constexpr int64_t kBusyMaxMs = 15'000;
+// The headers and the response of a gRPC call take about as long as a reply of this size.
+constexpr size_t kEtcdCallCostBytes = size_t{2} * 1024;
 
 std::string peer_text(std::string_view address, uint16_t port) {
   return port == 0 ? "local socket" : to_string(HostPort{std::string(address), port});
@@ -27,13 +29,13 @@ std::string peer_text(std::string_view address, uint16_t port) {
 
 EventLoop::EventLoop(LoopLimits limits, replica::Replica& replica, ClientNet& net, LogStore& log,
                      TreeStore& tree, const system::Clock& clock, system::Entropy& entropy)
-    : limits_(limits),
-      replica_(replica),
+    : replica_(replica),
       net_(net),
       log_(log),
       tree_(tree),
       clock_(clock),
-      entropy_(entropy) {
+      entropy_(entropy),
+      intake_(limits, replica, net, log, tree, clock) {
   replica_.set_progress_listener([this] { tell_peers_busy(); });
 }
 
@@ -53,17 +55,21 @@ void EventLoop::client_proved(ConnectionId id, std::vector<state::AuthId> ids) {
   replica_.client_proved(id, std::move(ids));
 }
 
+ClientId EventLoop::client_of(ConnectionId id) const {
+  const replica::Connection* const connection = intake_.find(id);
+  return connection == nullptr ? ClientId{} : connection->client;
+}
+
 bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
   const int64_t began_ms = system::coarse_ms();
+  const replica::ClientStats& stats = replica_.clients().stats();
+  const uint64_t sent = stats.sent;
+  replica_.frame(id, frame, now());
+  const int64_t reply_bytes = stats.sent == sent ? 0 : stats.last_reply_bytes;
   if (unobserved_frames_ > 0 || observer_ == nullptr) {
     --unobserved_frames_;
-    replica_.frame(id, frame, now());
   } else {
-    const replica::ClientStats& stats = replica_.clients().stats();
-    const uint64_t sent = stats.sent;
-    replica_.frame(id, frame, now());
-    unobserved_frames_ = observer_->client_frame(
-        frame, stats.sent == sent ? 0 : stats.last_reply_bytes, now().monotonic_ms());
+    unobserved_frames_ = observer_->client_frame(frame, reply_bytes, now().monotonic_ms());
   }
   if (const int64_t ms = system::coarse_ms() - began_ms; ms > slowest_.ms) {
     JuteReader reader(frame);
@@ -71,56 +77,15 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
     header.read(reader);
     slowest_ = {ms, id, header.op};
   }
-  if (may_read(id)) return true;
-  paused_.push_back(id);
-  return false;
-}
-
-bool EventLoop::may_read(ConnectionId id) const {
-  const replica::Clients& clients = replica_.clients();
-  const replica::Connection* connection = clients.find(id);
-  if (connection == nullptr) return false;
-  // Replies of this turn: a few requests can ask for many megabytes.
-  if (connection->out.size() > limits::kUnsentPauseBytes) return false;
-  const size_t mine = connection->pending.size();
-  if (mine >= limits_.max_outstanding_per_connection) return false;
-  // What a write has changed takes memory until the checkpoint before it is through. A client that
-  // has written waits for that, even with one write at a time; refused writes change nothing. The
-  // same holds for what a nearly full disk has room for.
-  const bool writes = mine > 0 || is_write(connection->stats.last_op);
-  if (writes && !may_write()) return false;
-  // One request in flight is always allowed, so that no connection starves.
-  if (mine == 0) return true;
-  return may_take_more(connection->pending_bytes);
-}
-
-replica::Outstanding EventLoop::outstanding() const {
-  const replica::Clients& clients = replica_.clients();
-  const replica::EtcdClients& etcd = replica_.etcd();
-  return {.requests = clients.outstanding_total() + etcd.outstanding(),
-          .bytes = clients.outstanding_bytes() + etcd.outstanding_bytes()};
-}
-
-bool EventLoop::may_take_more(size_t own_bytes) const {
-  const replica::Outstanding all = outstanding();
-  if (all.requests >= limits_.max_outstanding_total) return false;
-  // The large writes of other clients must not keep this client's pings and renewals unread.
-  constexpr size_t kSmallShare = 1'024;
-  return own_bytes < limits_.max_outstanding_bytes / kSmallShare ||
-         std::max(all.bytes, log_.queued_bytes()) < limits_.max_outstanding_bytes;
-}
-
-bool EventLoop::may_write() const {
-  if (!admits(replica_.zab().disk_space(), zab::Need::kReserve)) return true;
-  const replica::Outstanding all = outstanding();
-  return tree_.gathered_bytes() < limits::kMaxGatheredBytes &&
-         tree_.has_room_for(all.requests, all.bytes);
+  intake_.note_request(static_cast<size_t>(std::max<int64_t>(reply_bytes, 0)), 0);
+  return intake_.may_continue(id, /*is_etcd=*/false);
 }
 
 void EventLoop::client_closed(ConnectionId id, std::string_view reason) {
   if (!reason.empty())
     log_about(id, system::LogLevel::kWarn, "closed connection", {"reason", reason});
   if (observer_ != nullptr) observer_->client_closes(id);
+  intake_.closed(id);
   replica_.connection_closed(id);
   audited_supers_.erase(id);
   if (logins_ != nullptr) logins_->forget(id);
@@ -129,11 +94,7 @@ void EventLoop::client_closed(ConnectionId id, std::string_view reason) {
 void EventLoop::client_drained(ConnectionId id) {
   is_settled_ = false;
   replica_.client_drained(id, now());
-  if (may_read(id)) {
-    net_.resume_reading(id);
-  } else {
-    paused_.push_back(id);
-  }
+  intake_.drained(id);
 }
 
 void EventLoop::client_alive(ConnectionId id) { replica_.client_alive(id, now()); }
@@ -174,24 +135,21 @@ void EventLoop::etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) {
   etcd().proved(id, std::move(ids));
 }
 
+bool EventLoop::etcd_has_memory_for(ConnectionId id) const {
+  const replica::Tenant* const tenant = replica_.etcd().find(id)->tenant;
+  return tenant == nullptr || tenant->admits_connection();
+}
+
 bool EventLoop::etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                              std::string_view message) {
   const int64_t began_ms = system::coarse_ms();
+  const uint64_t keys = replica_.state().work.total();
   etcd().message(stream, method, message, now());
   if (const int64_t ms = system::coarse_ms() - began_ms; ms > slowest_.ms) {
     slowest_ = {ms, stream.connection, replica::Usage::kEtcdOps + static_cast<int32_t>(method)};
   }
-  if (may_read_etcd(stream.connection)) return true;
-  paused_etcd_.push_back(stream.connection);
-  return false;
-}
-
-// One connection carries all calls of a client, so they all wait where a write has to. One write in
-// flight is always allowed, so that no connection starves.
-bool EventLoop::may_read_etcd(ConnectionId id) const {
-  const replica::EtcdClients& clients = replica_.etcd();
-  return clients.outstanding_of(id) == 0 ||
-         (may_write() && may_take_more(clients.outstanding_bytes_of(id)));
+  intake_.note_request(kEtcdCallCostBytes, replica_.state().work.total() - keys);
+  return intake_.may_continue(stream.connection, /*is_etcd=*/true);
 }
 
 // An outage begins with the last contact, which may be earlier than the loss of the server's role.
@@ -228,6 +186,7 @@ size_t EventLoop::etcd_shared_bytes() const { return replica_.etcd().watches().s
 
 void EventLoop::etcd_closed(ConnectionId id) {
   if (observer_ != nullptr) observer_->client_closes(id);
+  intake_.closed(id);
   etcd().closed(id);
 }
 
@@ -346,19 +305,21 @@ void EventLoop::tick() {
 
 bool EventLoop::end_turn() {
   bool goes_on = replica_.resume_long_requests(now());
+  intake_.resume();
   flush_output();
   for (int round = 0; round < kResumeRoundsMax; ++round) {
-    if (is_settled_ && paused_.empty() && paused_etcd_.empty() && drained_.empty()) break;
+    const bool has_answers = !drained_.empty();
     resume_answers();
-    resume_paused();
+    if (!intake_.resume() && !has_answers && is_settled_) break;
     flush_output();
   }
+  intake_.begin_turn();
   // Short answers have gone out before any long one.
   goes_on |= net_.resume_sending();
   goes_on |= replica_.zab().has_backlog() || replica_.clients().events().undelivered_bytes() > 0;
   turn_began_.reset();
   return goes_on || !is_settled_ || !drained_.empty() || replica_.etcd().has_more_reads() ||
-         std::any_of(paused_.begin(), paused_.end(), [&](ConnectionId id) { return may_read(id); });
+         intake_.has_ready();
 }
 
 void EventLoop::flush_output() {
@@ -477,35 +438,6 @@ void EventLoop::log_expired(const replica::ExpiredSession& expired) {
 void EventLoop::resume_answers() {
   for (const ConnectionId id : drained_) replica_.client_drained(id, now());
   drained_.clear();
-}
-
-void EventLoop::resume_paused() {
-  std::vector<ConnectionId> paused;
-  std::vector<ConnectionId> waiting;
-  paused.swap(paused_);
-  const int64_t began_ms = clock_.now().monotonic_ms();
-  for (const ConnectionId id : paused) {
-    if (replica_.clients().find(id) == nullptr) continue;
-    if (may_read(id) && clock_.now().monotonic_ms() - began_ms < limits::kFrameBudgetMs) {
-      net_.resume_reading(id);
-    } else {
-      waiting.push_back(id);
-    }
-  }
-  // Before those that have had their turn now and are paused again.
-  paused_.insert(paused_.begin(), waiting.begin(), waiting.end());
-  if (paused_etcd_.empty()) return;
-  // A full memory still admits writes that replace a value, and their changes must not pile up.
-  if (replica_.zab().memory_space() != zab::MemorySpace::kEnough && !may_write()) return;
-  waiting.clear();
-  for (const ConnectionId id : std::exchange(paused_etcd_, {})) {
-    if (may_read_etcd(id)) {
-      etcd_->resume_etcd(id);
-    } else {
-      waiting.push_back(id);
-    }
-  }
-  paused_etcd_.insert(paused_etcd_.begin(), waiting.begin(), waiting.end());
 }
 
 bool EventLoop::idle() const {

@@ -20,6 +20,7 @@
 #include "server/loop/etcd_interfaces.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_channels.h"
+#include "server/loop/request_intake.h"
 #include "server/loop/slowest_request.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
@@ -27,12 +28,6 @@
 #include "server/system/logging.h"
 
 namespace topod::loop {
-
-struct LoopLimits {
-  uint32_t max_outstanding_per_connection = limits::kMaxOutstandingPerConnection;
-  uint32_t max_outstanding_total = limits::kMaxOutstandingTotal;
-  size_t max_outstanding_bytes = limits::kMaxOutstandingBytes;
-};
 
 // Answers four-letter words; see server/admin.
 class Administrator {
@@ -47,7 +42,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   EventLoop(LoopLimits limits, replica::Replica& replica, ClientNet& net, LogStore& log,
             TreeStore& tree, const system::Clock& clock, system::Entropy& entropy);
 
-  void set_limits(const LoopLimits& limits) { limits_ = limits; }
+  void set_limits(const LoopLimits& limits) { intake_.set_limits(limits); }
   void set_administrator(Administrator& administrator) { administrator_ = &administrator; }
   // Of a member of an ensemble; a single server has neither.
   void set_peers(PeerNet& peers, SnapshotStore& snapshots) {
@@ -58,7 +53,10 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   [[nodiscard]] PeerNet& peer_channels() { return peers_; }
 
   // Needed where etcd's clients are served.
-  void set_etcd(EtcdNet& etcd) { etcd_ = &etcd; }
+  void set_etcd(EtcdNet& etcd) {
+    etcd_ = &etcd;
+    intake_.set_etcd(etcd);
+  }
   // Needed where SASL is served.
   void set_logins(Logins& logins) { logins_ = &logins; }
   // Both are optional.
@@ -69,6 +67,11 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void client_opened(ConnectionId id, std::string_view address, uint16_t port) override;
   void client_proved(ConnectionId id, std::vector<state::AuthId> ids) override;
   void client_secured(ConnectionId id) override { replica_.client_secured(id); }
+  [[nodiscard]] bool may_read_socket(ConnectionId id) override {
+    return intake_.may_read_socket(id);
+  }
+  void note_socket_read(size_t bytes) override { intake_.note_socket_read(bytes); }
+  [[nodiscard]] ClientId client_of(ConnectionId id) const override;
   bool client_frame(ConnectionId id, std::string_view frame) override;
   void client_closed(ConnectionId id, std::string_view reason) override;
   void client_drained(ConnectionId id) override;
@@ -84,6 +87,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void etcd_opened(ConnectionId id, std::string_view address, uint16_t port,
                    std::string url) override;
   void etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) override;
+  [[nodiscard]] bool etcd_has_memory_for(ConnectionId id) const override;
   bool etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                     std::string_view message) override;
   [[nodiscard]] std::optional<int64_t> etcd_leaderless_ms() const override;
@@ -137,21 +141,14 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
                  const system::LogField& why);
   void log_expired(const replica::ExpiredSession& expired);
   void resume_answers();
-  void resume_paused();
-  [[nodiscard]] bool may_read(ConnectionId id) const;
-  [[nodiscard]] bool may_write() const;
-  // Requests that wait for the log, of all clients, whatever they speak.
-  [[nodiscard]] replica::Outstanding outstanding() const;
-  [[nodiscard]] bool may_take_more(size_t own_bytes) const;
-  [[nodiscard]] bool may_read_etcd(ConnectionId id) const;
 
-  LoopLimits limits_;
   replica::Replica& replica_;
   ClientNet& net_;
   LogStore& log_;
   TreeStore& tree_;
   const system::Clock& clock_;
   system::Entropy& entropy_;
+  RequestIntake intake_;
   Administrator* administrator_ = nullptr;
   Auditor* auditor_ = nullptr;
   std::set<ConnectionId> audited_supers_;
@@ -167,9 +164,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   int64_t told_busy_ms_ = 0;
   SlowestRequest slowest_;  // only for the log
 
-  std::optional<Moment> turn_began_;  // the clock is read once per turn
-  std::vector<ConnectionId> paused_;
-  std::vector<ConnectionId> paused_etcd_;
+  std::optional<Moment> turn_began_;   // the clock is read once per turn
   std::vector<ConnectionId> drained_;  // the replica holds answers back until it hears of them
   // Carrying out the replica's outputs has given it no new input.
   bool is_settled_ = true;

@@ -40,6 +40,13 @@ class ClientHandler {
   virtual void client_proved(ConnectionId id, std::vector<state::AuthId> ids) = 0;
   // Called for a TLS connection, after `client_opened` and `client_proved`.
   virtual void client_secured(ConnectionId /*id*/) {}
+  // Input has arrived on a socket of either protocol. False: it must stay unread until
+  // `ClientNet::read_socket`.
+  [[nodiscard]] virtual bool may_read_socket(ConnectionId /*id*/) { return true; }
+  // So many bytes have been read from a socket of either protocol.
+  virtual void note_socket_read(size_t /*bytes*/) {}
+  // Returns the client of a connection of either protocol.
+  [[nodiscard]] virtual ClientId client_of(ConnectionId /*id*/) const { return {}; }
   // A frame without its length; the bytes are gone after the call. False: nothing more is to be
   // read from this connection until `ClientNet::resume_reading`.
   virtual bool client_frame(ConnectionId id, std::string_view frame) = 0;
@@ -136,6 +143,8 @@ class ClientNet {
   // Closes once what was given to `send` is with the kernel.
   virtual void close_after_sending(ConnectionId id) = 0;
   virtual void resume_reading(ConnectionId id) = 0;
+  // Reads the input that `ClientHandler::may_read_socket` has deferred.
+  virtual void read_socket(ConnectionId /*id*/) {}
 
   [[nodiscard]] virtual size_t socket_count() const = 0;
   // Empty if the connection has closed.

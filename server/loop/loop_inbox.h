@@ -15,10 +15,9 @@
 #include <vector>
 
 #include <asio/io_context.hpp>
-#include <asio/ip/tcp.hpp>
+#include <asio/posix/stream_descriptor.hpp>
 
 #include "proto/base/check.h"
-#include "server/system/input_wait.h"
 
 namespace topod::loop {
 
@@ -26,7 +25,7 @@ template <class Value>
 class LoopInbox {
  public:
   LoopInbox(asio::io_context& io, std::function<void(const Value&)> handle)
-      : handle_(std::move(handle)), bell_(io, asio::ip::tcp::v4(), new_event()) {
+      : handle_(std::move(handle)), bell_(io, new_event()) {
     wait();
   }
   LoopInbox(const LoopInbox&) = delete;
@@ -51,14 +50,14 @@ class LoopInbox {
   }
 
   void wait() {
-    system::async_wait_for_new_input(bell_, [this, alive = std::weak_ptr(alive_)] {
-      if (alive.expired()) return;
-      // Each write to an eventfd is new input, so its counter need not be reset.
-      if (eventfd_t rings = 0; !system::kReportsInputOnce)
-        eventfd_read(bell_.native_handle(), &rings);
+    auto on_rung = [this, alive = std::weak_ptr(alive_)](const asio::error_code& error) {
+      if (error || alive.expired()) return;
+      eventfd_t rings = 0;
+      eventfd_read(bell_.native_handle(), &rings);
       take();
       wait();
-    });
+    };
+    bell_.async_wait(asio::posix::descriptor_base::wait_read, std::move(on_rung));
   }
 
   void take() {
@@ -71,7 +70,7 @@ class LoopInbox {
   }
 
   const std::function<void(const Value&)> handle_;
-  asio::ip::tcp::socket bell_;  // holds the eventfd, only to wait for it
+  asio::posix::stream_descriptor bell_;  // holds the eventfd
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::vector<Value> taken_;
 

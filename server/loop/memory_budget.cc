@@ -80,6 +80,10 @@ size_t watch_bytes_for(size_t percent, size_t watches, size_t connections, Memor
   return watches < share ? SIZE_MAX : share / std::max(connections, kWatchersMin);
 }
 
+replica::MemoryLimit limit_of(size_t limit_bytes, size_t used_bytes) {
+  return {limit_bytes, limit_bytes - std::min(limit_bytes, used_bytes)};
+}
+
 }  // namespace
 
 void MemoryUse::set_resident(size_t anonymous_bytes, size_t usable_bytes) {
@@ -113,13 +117,17 @@ MemoryBudget memory_budget(size_t usable_bytes, const MemoryUse& use, size_t con
       std::max(usable_bytes - std::min(usable_bytes, use.total() - use.reserved + use.holes),
                percent * kCheckpointMinPercent);
   const size_t reserve_bytes = percent * (kLeasesEndPercent - kMemoryFullPercent);
-  return {.allowance = {.space = space,
-                        .watch_bytes = watch_bytes_for(percent, use.watches, connections, space),
-                        .scratch_bytes = free_bytes,
-                        .reserve_bytes =
-                            std::max(reserve_bytes / kReserveShares, replica::kReserveRequestBytes),
-                        .quota_bytes = percent * kMemoryFullPercent},
-          .checkpoint_bytes = checkpoint_bytes_for(percent, free_bytes, use.resident)};
+  return {
+      .allowance = {.space = space,
+                    .watch_bytes = watch_bytes_for(percent, use.watches, connections, space),
+                    .scratch_bytes = free_bytes,
+                    .reserve_bytes =
+                        std::max(reserve_bytes / kReserveShares, replica::kReserveRequestBytes),
+                    .quota_bytes = percent * kMemoryFullPercent,
+                    // Buffers come and go with each burst.
+                    .for_all = limit_of(percent * kMemoryFullPercent, use.total() - use.buffers),
+                    .for_watches = limit_of(percent * kWatchesSharePercent, use.watches)},
+      .checkpoint_bytes = checkpoint_bytes_for(percent, free_bytes, use.resident)};
 }
 
 }  // namespace topod::loop

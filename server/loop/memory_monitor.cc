@@ -13,8 +13,8 @@ namespace {
 // What the allocator gives for one item of each kind, for tables that do not count themselves.
 constexpr size_t kReapableBytes = 64;         // a container or TTL znode
 constexpr size_t kSessionDeadlineBytes = 96;  // on the leader
-constexpr size_t kRenewalBytes = 64;
-constexpr size_t kDisconnectedSessionBytes = 96;
+constexpr size_t kRenewalBytes = 80;
+constexpr size_t kDisconnectedSessionBytes = 128;
 constexpr size_t kLocalSessionBytes = 192;
 constexpr size_t kZooKeeperConnectionBytes = 2'560;  // without its buffers
 constexpr size_t kEtcdConnectionBytes = 28'000;
@@ -32,6 +32,8 @@ constexpr size_t kEphemeralPageBytes = 4'096;
 constexpr size_t kUnreservedPercent = 5;
 
 constexpr int64_t kWatchWarningMs = 60'000;
+constexpr int64_t kTenantCheckMs = 1'000;
+constexpr int64_t kTenantWarningMs = 60'000;
 
 const char* memory_refusals(zab::MemorySpace space) {
   switch (space) {
@@ -100,6 +102,7 @@ size_t MemoryMonitor::look(replica::Replica& replica, const ClientPortStats& por
   const zab::MemorySpace before = std::exchange(stats_.space, replica.zab().memory_space());
   if (stats_.own != own_before || stats_.space != before) log_change(own_before, before);
   if (budget.allowance.watch_bytes != SIZE_MAX) log_watches(now_ms);
+  if (now_ms >= next_tenant_check_ms_) log_tenants(replica.tenants(), now_ms);
   return budget.checkpoint_bytes;
 }
 
@@ -126,6 +129,19 @@ void MemoryMonitor::log_change(zab::MemorySpace own_before, zab::MemorySpace bef
     system::log_warn("memory",
                      "another voter has reached its memory limit, so this server refuses writes "
                      "that add data. Run topoctl doctor to find that voter");
+  }
+}
+
+void MemoryMonitor::log_tenants(const replica::Tenants& tenants, int64_t now_ms) {
+  const auto exceeding = tenants.exceeding();
+  next_tenant_check_ms_ = now_ms + (exceeding.empty() ? kTenantCheckMs : kTenantWarningMs);
+  for (const auto& [prefix, held_bytes] : exceeding) {
+    system::log_warn(
+        "memory",
+        "the clients of this prefix have used up their share of the memory, so they "
+        "get no more data, leases or watches. Delete their data, revoke them with "
+        "topoctl client NAME --revoke, or give this server more memory",
+        {{"prefix", prefix}, {"heldBytes", held_bytes}, {"capBytes", stats_.cap.bytes}});
   }
 }
 

@@ -40,9 +40,11 @@ class MemoryMonitor {
 
  private:
   void log_change(zab::MemorySpace own_before, zab::MemorySpace before) const;
+  void log_tenants(const replica::Tenants& tenants, int64_t now_ms);
   void log_watches(int64_t now_ms);
 
   MemoryStats stats_;
+  int64_t next_tenant_check_ms_ = 0;
   int64_t next_watch_warning_ms_ = 0;
 };
 

@@ -12,6 +12,7 @@ loop_sources = files(
   'network_history.cc',
   'peer_channels.cc',
   'reloader.cc',
+  'request_intake.cc',
   'snapshot_adapter.cc',
   'snapshot_receiver.cc',
   'snapshot_sender.cc',

@@ -105,7 +105,14 @@ int64_t Administration::free_bytes() const {
 }
 
 std::vector<admin::NamespaceQuota> Administration::quotas() const {
-  return quotas_by_namespace(replica_.state());
+  std::vector<admin::NamespaceQuota> quotas = quotas_by_namespace(replica_.state());
+  for (admin::NamespaceQuota& quota : quotas) {
+    // If a prefix exceeds its quota, a client that is not confined may have written there.
+    const bool is_confined =
+        replica_.tenants().is_listed("/" + quota.name) && quota.fullest_percent <= 100;
+    quota.is_unenforced &= !config_.enforce_quota && !is_confined;
+  }
+  return quotas;
 }
 
 std::optional<admin::ConnectionInfo> Administration::next_connection(state::Cursor& cursor) const {
@@ -259,6 +266,33 @@ admin::LongText Administration::etcd_locks() const {
                          owner.idle_ms, owner.seems_abandoned, client);
   }
   co_yield "\n";
+}
+
+// The leader lists every lease, and another member those that its own clients have used. A time of
+// -1 is unknown.
+admin::LongText Administration::etcd_leases() const {
+  for (std::optional<SessionId> last;;) {
+    const state::Sessions& sessions = replica_.state().sessions;
+    const auto next = last ? sessions.after(*last) : sessions.begin();
+    if (next == sessions.end()) break;
+    last = next->first;
+    const std::string line = state::is_lease(next->second) ? lease_line(next->second) : "";
+    co_yield line;
+  }
+  co_yield "\n";
+}
+
+std::string Administration::lease_line(const state::Session& lease) const {
+  const auto& renewals = replica_.etcd().renewals();
+  const auto renewal = renewals.find(lease.id);
+  const bool is_used_here = renewal != renewals.end();
+  if (!is_used_here && !replica_.tracker().is_active()) return "";
+  return fmt::format("lease={:#x} ttlMs={} keys={} idleMs={} prefix={} client={}\n",
+                     static_cast<uint64_t>(lease.id.value()), state::lifetime_ms(lease),
+                     lease.ephemerals.size(),
+                     is_used_here ? clock_.now().monotonic_ms() - renewal->second.monotonic_ms : -1,
+                     replica_.tenants().prefix_of(lease.id),
+                     is_used_here ? net_.describe(renewal->second.connection).peer : "");
 }
 
 // As in wchc, each client is followed by its keys. An asterisk marks the prefix of a range.

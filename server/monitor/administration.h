@@ -97,6 +97,10 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path(
       state::Cursor& cursor) const override;
   [[nodiscard]] admin::LongText etcd_locks() const override;
+  [[nodiscard]] admin::LongText etcd_leases() const override;
+  [[nodiscard]] std::vector<std::pair<std::string, size_t>> exceeding_prefixes() const override {
+    return replica_.tenants().exceeding();
+  }
   [[nodiscard]] admin::LongText etcd_watches() const override;
   [[nodiscard]] std::vector<admin::DigestEntry> digest_log() const override;
   [[nodiscard]] std::string past(int64_t since_ms) const override {
@@ -108,6 +112,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   [[nodiscard]] int64_t free_bytes() const;
 
  private:
+  [[nodiscard]] std::string lease_line(const state::Session& lease) const;
   [[nodiscard]] std::vector<admin::Guest> guests() const;
   [[nodiscard]] system::FileSample files() const {
     return housekeeper_ == nullptr ? system::FileSample{} : housekeeper_->sample();

@@ -34,6 +34,7 @@ std::vector<admin::NamespaceQuota> quotas_by_namespace(const state::State& state
               sum.count_limit, sum.fullest_percent);
     add_limit(limit_of(quota.limits.bytes, quota.limits.bytes_hard), quota.usage.bytes,
               sum.bytes_limit, sum.fullest_percent);
+    sum.is_unenforced |= quota.limits.count_hard >= 0 || quota.limits.bytes_hard >= 0;
     sum.count_usage += quota.usage.count;
     sum.bytes_usage += quota.usage.bytes;
   }

@@ -180,6 +180,8 @@ admin::Stats Administration::stats() const {
       .data_bytes = state.tree.data_bytes(),
       .sessions = state.sessions.size(),
       .local_sessions = clients.local_sessions().size(),
+      .leases = state.sessions.lease_count(),
+      .enforces_quota = config_.enforce_quota,
       .soft_quota_excesses = state.soft_quota_excesses,
       .memory = memory_ == nullptr ? loop::MemoryStats{} : *memory_,
 

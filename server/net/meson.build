@@ -2,7 +2,6 @@ net_sources = files(
   'acceptor.cc',
   'failed_handshakes.cc',
   'listening_socket.cc',
-  'socket_reader.cc',
   'client/backup_downloads.cc',
   'client/connection.cc',
   'client/etcd_connection.cc',

@@ -21,6 +21,14 @@ namespace topod::replica {
 // One request may take this much of the memory reserve, and one connection at least as much.
 inline constexpr size_t kReserveRequestBytes = size_t{64} * 1024;
 
+// A limit, and how much of it is free. Both are 0 if there is no limit.
+struct MemoryLimit {
+  size_t bytes = 0;
+  size_t free_bytes = 0;
+
+  bool operator==(const MemoryLimit&) const = default;
+};
+
 // What this server's memory allows at the moment (server/loop/memory_budget.h).
 struct MemoryAllowance {
   zab::MemorySpace space = zab::MemorySpace::kEnough;
@@ -32,6 +40,9 @@ struct MemoryAllowance {
   size_t reserve_bytes = kReserveRequestBytes;
   // Writes are refused when the server uses so much; 0: there is no limit.
   size_t quota_bytes = 0;
+  // Confined clients share these two limits (tenants.h).
+  MemoryLimit for_all = {};
+  MemoryLimit for_watches = {};
 
   bool operator==(const MemoryAllowance&) const = default;
 };
@@ -80,6 +91,8 @@ struct ReplicaConfig : zab::Config, ReplicaLimits {
   // The bytes of queued watch events that each protocol delivers in a turn: 1 to 2 ms. Each
   // connection also counts as limits::kDeliveryCostBytes.
   size_t delivery_budget = size_t{256} * 1024;
+  // The largest `LogWindow`, in small writes. Only tests lower it.
+  uint64_t log_window_max = uint64_t{1} << 20;
   int64_t failover_hold_ms = limits::kFailoverHoldMs;
   bool read_only_enabled = false;  // "readonlymode.enabled"
   // New sessions are known to this server alone until they write ("localSessionsEnabled"), and may

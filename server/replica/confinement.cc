@@ -3,10 +3,12 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "proto/etcd.pb.h"
 #include "proto/requests.h"
+#include "server/state/path.h"
 
 namespace topod::replica {
 
@@ -15,7 +17,10 @@ namespace {
 // The ids of leases are stored, so this layout and its hash must never change: bit 61, then 29 bits
 // of the prefix's hash, then 32 arbitrary bits. Bit 62 marks local sessions.
 constexpr int kLeaseSerialBits = 32;
-constexpr uint64_t kConfinedLeaseMark = uint64_t{1} << 29;
+
+// ClickHouse reads these znodes at every connect, and accepts only a value or NoNode.
+constexpr std::array<std::string_view, 3> kKeeperPaths = {
+    "/keeper/feature_flags", "/keeper/api_version", "/keeper/availability_zone"};
 
 uint64_t hash_of_text(std::string_view text) { return XXH3_64bits(text.data(), text.size()); }
 
@@ -102,7 +107,8 @@ class EtcdRequestCheck {
 
 Confinement::Confinement(std::string prefix)
     : prefix_(std::move(prefix)),
-      lease_mark_(kConfinedLeaseMark | (hash_of_text(prefix_) % kConfinedLeaseMark)) {}
+      lease_mark_(state::kConfinedLeaseMark |
+                  static_cast<uint32_t>(hash_of_text(prefix_) % state::kConfinedLeaseMark)) {}
 
 // No part of the server resolves "..", so comparing bytes is enough. An empty prefix would
 // otherwise contain every path.
@@ -131,7 +137,7 @@ bool Confinement::allows(OpCode op, std::string_view body) const {
       if (path == prefix_ && is_sequential(static_cast<CreateMode>(record.flags))) return false;
     }
     if constexpr (std::same_as<Record, PathWatchRequest>) {
-      if (record.watch) return contains(path);
+      if (record.watch && path == "/") return false;
     }
     return allows_path(part.op, path);
   });
@@ -148,15 +154,16 @@ bool Confinement::allows_path(OpCode op, std::string_view path) const {
     case kCheck:
     case kSetData:
     case kSetAcl:
-    case kGetData:
     case kGetChildren:
     case kGetChildren2:
     case kGetAllChildrenNumber:
-    case kAddWatch:
+    case kAddWatch: return contains(path);
+    // Curator reads and watches the members in each session.
+    case kGetData:
     case kSetWatches:
-    case kSetWatches2: return contains(path);
+    case kSetWatches2: return contains(path) || path == state::kConfigPath;
     // kazoo, topoctl and the proxy ask for the root to test a connection.
-    case kExists:
+    case kExists: return contains(path) || path == "/" || path == state::kConfigPath;
     case kGetAcl: return contains(path) || path == "/";
     // These concern only the caller's own session and watches.
     case kGetEphemerals:
@@ -178,6 +185,13 @@ bool Confinement::allows_path(OpCode op, std::string_view path) const {
     case kError: break;
   }
   return false;
+}
+
+ErrorCode Confinement::error_for(OpCode op, std::string_view body) {
+  const bool asks_for_keeper =
+      (op == OpCode::kGetData || op == OpCode::kExists) &&
+      std::ranges::count(kKeeperPaths, JuteReader(body).read_string().value_or("")) > 0;
+  return asks_for_keeper ? ErrorCode::kNoNode : ErrorCode::kNoAuth;
 }
 
 std::optional<etcd::Refusal> Confinement::objection_to(EtcdMethod method,
@@ -222,11 +236,7 @@ std::optional<etcd::Refusal> Confinement::objection_to(EtcdMethod method,
 
 SessionId Confinement::new_lease(std::string_view seed) const {
   const auto serial = static_cast<uint32_t>(hash_of_text(seed));
-  return SessionId(static_cast<int64_t>((lease_mark_ << kLeaseSerialBits) | serial));
-}
-
-bool Confinement::owns(SessionId lease) const {
-  return static_cast<uint64_t>(lease.value()) >> kLeaseSerialBits == lease_mark_;
+  return SessionId(static_cast<int64_t>((uint64_t{lease_mark_} << kLeaseSerialBits) | serial));
 }
 
 }  // namespace topod::replica

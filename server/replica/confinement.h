@@ -21,6 +21,7 @@ class Confinement {
  public:
   explicit Confinement(std::string prefix);
 
+  [[nodiscard]] const std::string& prefix() const { return prefix_; }
   // Whether the path or key is the prefix, or lies below it.
   [[nodiscard]] bool contains(std::string_view path) const;
   // Whether every key of this etcd range does. An empty `range_end` means a single key.
@@ -30,6 +31,8 @@ class Confinement {
 
   // Whether the connection may send this ZooKeeper request.
   [[nodiscard]] bool allows(OpCode op, std::string_view body) const;
+  // Returns the error for a ZooKeeper request that is not allowed.
+  [[nodiscard]] static ErrorCode error_for(OpCode op, std::string_view body);
   // Returns the reason to end this etcd call, if there is one. Streams of watches and renewals are
   // shared and must not end, so their handlers check each element with `contains` and `owns`.
   [[nodiscard]] std::optional<etcd::Refusal> objection_to(EtcdMethod method,
@@ -39,13 +42,14 @@ class Confinement {
   // hash of `seed`, which should differ from call to call.
   [[nodiscard]] SessionId new_lease(std::string_view seed) const;
   // Whether the lease belongs to the prefix. All others must look as if they did not exist.
-  [[nodiscard]] bool owns(SessionId lease) const;
+  [[nodiscard]] bool owns(SessionId lease) const { return state::mark_of(lease) == lease_mark_; }
+  [[nodiscard]] uint32_t lease_mark() const { return lease_mark_; }
 
  private:
   [[nodiscard]] bool allows_path(OpCode op, std::string_view path) const;
 
   std::string prefix_;
-  uint64_t lease_mark_;  // the upper half of the ids of its leases
+  uint32_t lease_mark_;  // the upper half of the ids of its leases
 };
 
 }  // namespace topod::replica

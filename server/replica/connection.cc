@@ -1,5 +1,7 @@
 #include "server/replica/connection.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -14,6 +16,13 @@ int64_t growth_by(const state::Effects& effects) {
     if (event.type == EventType::kNodeDeleted) --znodes;
   }
   return znodes;
+}
+
+ClientId client_of(std::string_view scheme, std::string_view id) {
+  // A user stays the same client when the password changes.
+  if (scheme == state::kSchemeDigest) id = id.substr(0, id.find(':'));
+  return ClientId(
+      XXH3_64bits_withSeed(id.data(), id.size(), XXH3_64bits(scheme.data(), scheme.size())));
 }
 
 // The prefix stays out of the log. Evaluation does not need it, and every version would store it in
@@ -43,7 +52,7 @@ PendingRequest& Connection::enqueue(int32_t xid, OpCode op, size_t request_bytes
 }
 
 void Connection::pop_pending(Outstanding& total) {
-  if (pending.front().forward_number == 0) --waiting;
+  if (pending.front().ticket == 0) --waiting;
   const size_t request_bytes = pending.front().bytes;
   pending_bytes -= request_bytes;
   total.bytes -= request_bytes;
@@ -69,7 +78,17 @@ bool Connection::add_ids(std::vector<state::AuthId> proved,
     id_bytes += one.scheme.size() + one.id.size();
     ids.push_back(std::move(one));
   }
+  if (!ids.empty()) {
+    const state::AuthId& own = ids[client_index(ids.size())];
+    client = client_of(own.scheme, own.id);
+  }
   return true;
+}
+
+void Connection::join(Tenants& tenants) {
+  if (!confinement || tenant != nullptr) return;
+  tenant = &tenants.of(confinement->prefix());
+  tenant->connection_opened(id);
 }
 
 }  // namespace topod::replica

@@ -2,6 +2,7 @@
 // requests. Plain data of `Clients`. Times are of the monotonic clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -12,9 +13,11 @@
 #include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/ids.h"
+#include "server/fairness/fair_order.h"
 #include "server/replica/client_stats.h"
 #include "server/replica/confinement.h"
 #include "server/replica/output.h"
+#include "server/replica/tenants.h"
 #include "server/state/acl.h"
 #include "server/state/evaluate.h"
 #include "server/state/read/read.h"
@@ -27,8 +30,8 @@ struct PendingRequest {
   int32_t xid = 0;
   OpCode op = OpCode::kError;
   int64_t arrived_us = 0;
-  // Number of the log entry whose evaluation answers it; 0: not processed yet, it is in `frame`.
-  uint64_t forward_number = 0;
+  // The ticket of a write that `Forwarding` has. It is 0 while the request waits in `frame`.
+  uint64_t ticket = 0;
   // Of a sync: the number under which the leader was asked for confirmation; 0: not asked yet.
   uint64_t sync_number = 0;
   bool sync_confirmed = false;
@@ -74,6 +77,31 @@ struct Outstanding {
   size_t bytes = 0;
 };
 
+// Returns the client that has this identity.
+[[nodiscard]] ClientId client_of(std::string_view scheme, std::string_view id);
+// Returns which of a connection's identities names its client. The address is the first identity,
+// and a certificate's subject precedes every login.
+[[nodiscard]] inline size_t client_index(size_t identities) { return identities > 1 ? 1 : 0; }
+
+// The client that has last used a session or lease at this server.
+struct LastUser {
+  ClientId client;
+  int64_t connected_wall_ms = 0;
+};
+
+// A client whose credentials have just been revoked.
+struct RevokedClient {
+  std::vector<ClientId> ids;  // of its certificate and of its password
+  int64_t revoked_wall_s = 0;
+  std::string abandoned_prefix = {};  // set if no other client has that prefix
+
+  // A later connection may have used new credentials of the same name.
+  [[nodiscard]] bool was(const LastUser& user) const {
+    return std::ranges::count(ids, user.client) > 0 &&
+           user.connected_wall_ms / 1'000 <= revoked_wall_s;
+  }
+};
+
 struct EventBatch;
 
 struct Connection {
@@ -86,6 +114,8 @@ struct Connection {
   };
 
   ConnectionId id;
+  // The client is the certificate, or else the first login, or else the address.
+  ClientId client;
   Phase phase = Phase::kAwaitingConnect;
   std::string address;  // without port
   uint16_t port = 0;
@@ -106,6 +136,7 @@ struct Connection {
   int64_t asked_us = 0;
   ActivityReport report;
   int64_t opened_ms = 0;
+  int64_t connected_wall_ms = 0;
   std::string held_frame;  // in phase kHeld
   std::vector<state::AuthId> ids;
   bool is_super = false;
@@ -115,6 +146,7 @@ struct Connection {
   bool is_restricted = false;
   // The client's certificate confines it to a prefix, whatever other identities it has.
   std::optional<Confinement> confinement;
+  Tenant* tenant = nullptr;             // It is set together with `confinement`.
   bool is_authenticated_enough = true;  // as `required_schemes` asks
   bool has_failed_to_log_in = false;    // by SASL, and was kept all the same
 
@@ -131,6 +163,7 @@ struct Connection {
   bool holds_answers = false;
   // The first of `pending` asks for a long answer and is in the queue for those.
   bool waits_for_turn = false;
+  bool waits_for_pieces = false;  // That answer is made in pieces, as only one may be at a time.
   // Of the first of `pending`, while it is carried out in parts.
   std::unique_ptr<state::WatchesToSet> watches_to_set;
   bool close_requested = false;  // closeSession is in the log: what follows is not answered
@@ -145,6 +178,19 @@ struct Connection {
   ConnectionStats stats;
   Usage usage;
 
+  [[nodiscard]] fairness::Requester requester() const { return {client, id}; }
+  [[nodiscard]] LastUser user() const { return {client, connected_wall_ms}; }
+  // Returns true if the memory of all members, and the client's share of it, admit any write.
+  [[nodiscard]] bool has_room(zab::MemorySpace space) const {
+    return space == zab::MemorySpace::kEnough && has_share_for(zab::MemoryNeed::kRoom);
+  }
+  [[nodiscard]] bool has_share_for(zab::MemoryNeed need) const {
+    return tenant == nullptr || tenant->admits(need);
+  }
+  // A hard quota binds a confined client whatever the configuration says.
+  [[nodiscard]] bool is_bound_by_quotas(const ReplicaConfig& config) const {
+    return config.enforce_quota || confinement.has_value();
+  }
   // The session as its client knows it.
   [[nodiscard]] SessionId shown_session() const {
     return local_id == SessionId{} ? session : local_id;
@@ -172,6 +218,8 @@ struct Connection {
   // Identities that the client has proved. False: they are too many.
   [[nodiscard]] bool add_ids(std::vector<state::AuthId> proved,
                              const std::vector<std::string>& required_schemes);
+  // Makes a confined connection count for its tenant.
+  void join(Tenants& tenants);
 };
 
 }  // namespace topod::replica

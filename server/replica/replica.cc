@@ -29,7 +29,7 @@ Replica::Replica(ReplicaConfig config, state::State state, Incarnation incarnati
       reaper_(config_),
       comparison_(config_, zab_),
       clients_(config_, state_, tracker_, forwarding_, syncs_, leader_moves_),
-      etcd_({config_, state_, zab_, tracker_, forwarding_, syncs_, leader_moves_}) {}
+      etcd_({config_, state_, zab_, tracker_, forwarding_, syncs_, leader_moves_, tenants_}) {}
 
 // ---- start ----------------------------------------------------------------------------------
 
@@ -89,7 +89,7 @@ void Replica::open_connection(ConnectionId id, std::string_view address, uint16_
 }
 
 void Replica::client_proved(ConnectionId id, std::vector<state::AuthId> ids) {
-  clients_.proved(id, std::move(ids));
+  clients_.proved(id, std::move(ids), tenants_);
 }
 
 // The client of a proxy speaks plain text, and must not be given the addresses of TLS ports.
@@ -360,8 +360,8 @@ Output& Replica::output() {
   etcd_.ask_leader();
   answer_syncs();
   forwarding_.give_waiting(
-      [this](ConnectionId id) {
-        return id == kThisServer || clients_.is_open(id) || etcd_.waits_for(id);
+      [this](ConnectionId id, Forwarding::Ticket ticket) {
+        return clients_.is_open(id) || etcd_.waits_for(ticket);
       },
       now_);
   // Applying entries may have made new proposals: they are sent in this turn.
@@ -477,7 +477,7 @@ void Replica::apply(const zab::Proposal& proposal) {
   stats_.propagation_us.add(std::max<int64_t>(now_.wall_ms - parsed_.time_ms(), 0) * 1000);
   const bool was_serving = serving();
   if (config_.audits) audit(zxid);
-  forwarding_.evaluated(parsed_);
+  forwarding_.evaluated(parsed_, now_);
   awaits_confirmation_ = is_configuration || (awaits_confirmation_ && !parsed_.has_confirm());
   check_founding();
   set_diverged(comparison_.applied(zxid, state_.digest));
@@ -539,6 +539,9 @@ void Replica::tick(Moment now) {
   propose_due();
   etcd_.tick(now, leaderless_since_ms());
   clients_.tick_locally(now);
+  tenants_.recount_watches([this](ConnectionId id) {
+    return clients_.watches().memory_bytes_of(id) + etcd_.watches().memory_bytes_of(id);
+  });
   if (zab_.membership().is_alone()) return;
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
   const bool is_unconfirmed =

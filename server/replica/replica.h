@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -92,6 +93,7 @@ class Replica {
   // Returns true if long requests remain.
   [[nodiscard]] bool resume_long_requests(Moment now) {
     applied_work_ = 0;
+    etcd_.begin_turn(now);
     return clients_.resume_long_requests(now);
   }
   // Sets a function that is called repeatedly during long work on the state. The function must not
@@ -119,6 +121,13 @@ class Replica {
   // Replaces the users of the digest scheme. Open connections keep their identities.
   void set_digest_users(state::DigestUsers users) {
     config_.authentication.digest_users = std::move(users);
+  }
+  // Takes the prefixes in the list of clients.
+  void set_listed_prefixes(const std::set<std::string>& prefixes) { tenants_.set_listed(prefixes); }
+  // Ends the sessions and leases of a revoked client. The driver has closed its connections.
+  void client_revoked(const RevokedClient& revoked) {
+    clients_.close_sessions_of(revoked);
+    etcd_.revoke_leases_of(revoked);
   }
   // Replaces the keys with which topoctl logs in as an operator on a member's machine.
   void set_operator_keys(std::vector<std::string> keys) {
@@ -188,6 +197,7 @@ class Replica {
   [[nodiscard]] const MemberChanges& member_changes() const { return member_changes_; }
   [[nodiscard]] const MemberAddresses& member_addresses() const { return member_addresses_; }
   [[nodiscard]] const PublishedMembers& published() const { return config_.published; }
+  [[nodiscard]] const Tenants& tenants() const { return tenants_; }
   [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
   [[nodiscard]] const StateComparison& comparison() const { return comparison_; }
   [[nodiscard]] const ApplyStats& stats() const { return stats_; }
@@ -239,6 +249,7 @@ class Replica {
   Reaper reaper_;
   StateComparison comparison_;
   LeaderMoves leader_moves_{config_, state_, zab_, output_.audited};
+  Tenants tenants_{config_, state_};
   Clients clients_;
   EtcdClients etcd_;
 

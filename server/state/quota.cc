@@ -88,6 +88,13 @@ QuotaLimits parse_quota_limits(std::string_view text) {
           .bytes_hard = number_of(text, "byteHardLimit")};
 }
 
+// The stray '=' makes ZooKeeper before 3.7 ignore the hard limits.
+std::string format_quota_limits(const QuotaLimits& limits) {
+  return format_quota_usage({limits.count, limits.bytes}) +
+         "=;byteHardLimit=" + std::to_string(limits.bytes_hard) +
+         ";countHardLimit=" + std::to_string(limits.count_hard);
+}
+
 std::string format_quota_usage(const QuotaUsage& usage) {
   return "count=" + std::to_string(usage.count) + ",bytes=" + std::to_string(usage.bytes);
 }

@@ -50,6 +50,8 @@ enum class QuotaVerdict { kWithin, kOverSoftLimit, kOverHardLimit };
 
 // "count=5,bytes=-1=;byteHardLimit=-1;countHardLimit=10"; what does not parse is no limit.
 [[nodiscard]] QuotaLimits parse_quota_limits(std::string_view text);
+// Returns the text that ZooKeeper's own setquota writes.
+[[nodiscard]] std::string format_quota_limits(const QuotaLimits& limits);
 // "count=2,bytes=7"
 [[nodiscard]] std::string format_quota_usage(const QuotaUsage& usage);
 // Whether `quota` has room for this much more; shrinking is always within.

@@ -31,6 +31,8 @@ Session& Sessions::insert(Session session) {
   CHECK(session.ephemerals.empty());
   const auto [it, inserted] = sessions_.emplace(id, std::move(session));
   CHECK(inserted);
+  if (is_lease(it->second)) ++lease_count_;
+  if (mark_of(id) / kConfinedLeaseMark == 1) ++marked_[mark_of(id)];
   return it->second;
 }
 
@@ -38,7 +40,15 @@ void Sessions::erase(SessionId id) {
   const auto found = sessions_.find(id);
   CHECK(found != sessions_.end());
   CHECK(found->second.ephemerals.empty());
+  if (is_lease(found->second)) --lease_count_;
+  const auto marked = marked_.find(mark_of(id));
+  if (marked != marked_.end() && --marked->second == 0) marked_.erase(marked);
   sessions_.erase(found);
+}
+
+size_t Sessions::count_marked(uint32_t mark) const {
+  const auto found = marked_.find(mark);
+  return found == marked_.end() ? 0 : found->second;
 }
 
 void Sessions::add_ephemeral(Session& session, NodeId node) {

@@ -48,6 +48,13 @@ inline constexpr Attachment kNoConnection{ServerId(0), Incarnation(0), Connectio
   return session.timeout_ms >= 0 ? session.timeout_ms : int64_t{session.timeout_ms} * -1000;
 }
 
+// The upper half of the id of a confined client's lease names its prefix (replica/confinement.h).
+[[nodiscard]] inline uint32_t mark_of(SessionId id) {
+  return static_cast<uint32_t>(static_cast<uint64_t>(id.value()) >> 32);
+}
+// Every such mark has this bit as its highest.
+inline constexpr uint32_t kConfinedLeaseMark = uint32_t{1} << 29;
+
 class Sessions {
  public:
   [[nodiscard]] const Session* find(SessionId id) const;
@@ -56,10 +63,14 @@ class Sessions {
   void erase(SessionId id);
   [[nodiscard]] size_t size() const { return sessions_.size(); }
   [[nodiscard]] uint64_t ephemeral_count() const { return ephemeral_count_; }
+  [[nodiscard]] size_t lease_count() const { return lease_count_; }
+  // Counts the leases of one prefix.
+  [[nodiscard]] size_t count_marked(uint32_t mark) const;
   static constexpr size_t kMapNodeBytes = 48;  // with malloc's header; an id fits into that
   // Allocated for the sessions and their sets of ephemerals. O(1).
   [[nodiscard]] size_t memory_bytes() const {
-    return sessions_.size() * (kMapNodeBytes + sizeof(Session)) + ephemeral_count_ * kMapNodeBytes;
+    return sessions_.size() * (kMapNodeBytes + sizeof(Session)) +
+           (ephemeral_count_ + marked_.size()) * kMapNodeBytes;
   }
   void add_ephemeral(Session& session, NodeId node);
   void remove_ephemeral(Session& session, NodeId node);
@@ -73,6 +84,8 @@ class Sessions {
  private:
   std::map<SessionId, Session> sessions_;
   uint64_t ephemeral_count_ = 0;
+  size_t lease_count_ = 0;
+  std::map<uint32_t, size_t> marked_;
 };
 
 // The replicated facts about one server of the ensemble.

@@ -53,6 +53,7 @@ class AnySource : public AdminSource {
   void reset_connection_stats() const override {}
   void reset_server_stats() const override {}
   [[nodiscard]] LongText etcd_locks() const override { co_yield "\n"; }
+  [[nodiscard]] LongText etcd_leases() const override { co_yield "\n"; }
   [[nodiscard]] LongText etcd_watches() const override { co_yield "\n"; }
   [[nodiscard]] int64_t trace_mask() const override { return number(); }
   [[nodiscard]] std::optional<ConnectionInfo> next_connection(state::Cursor&) const override {

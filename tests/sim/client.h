@@ -42,6 +42,7 @@ class Client final : public StreamHandler {
   [[nodiscard]] bool is_waiting() const {
     return !pending_.empty() || phase_ == Phase::kConnecting;
   }
+  [[nodiscard]] size_t unanswered() const { return pending_.size(); }
   [[nodiscard]] SessionId session() const { return session_; }
   // It takes its session along when its connection breaks.
   [[nodiscard]] bool keeps_session() const { return !is_tourist_; }

@@ -58,6 +58,7 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"busy-greeting", &Failovers::pause_in_greeting},
       {"re-election", &Failovers::elect_twice},
       {"bad-minority", &Failovers::degrade_minority, 15},
+      {"flood", &Failovers::flood_one_member, 15},
   };
 }
 

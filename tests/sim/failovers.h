@@ -5,6 +5,7 @@
 // - A lagging member and a backlog delay no failover.
 // - A leader that a quorum hears keeps its epoch, and its followers stay.
 // - A leader that is moved is succeeded by the named voter, in one election.
+// - A quiet client's write waits behind a bounded number of entries of a flood.
 // - No session expires that was attached to a member in a healthy cell.
 // One thread.
 #pragma once
@@ -65,6 +66,11 @@ class Failovers {
   [[nodiscard]] Client* take_client_of(const Member& member);
   // The other clients of the voters keep their connections for so long.
   void expect_connections_stay(const Client& except, int64_t for_us, const std::string& during);
+
+  // failovers_floods.cc
+  void flood_one_member();
+  // Keeps the writer's pipeline full until the condition holds. Returns false after the time.
+  bool flood_until(int64_t within_us, const std::function<bool()>& condition);
 
   // failovers_lagging.cc
   void freeze_beside_lag();

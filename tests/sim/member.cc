@@ -322,11 +322,9 @@ void Member::Sockets::received(StreamId stream, const std::string& frame) {
   const auto id = ids_.find(stream);
   if (id == ids_.end()) return;
   Socket& socket = sockets_.at(id->second);
-  if (socket.is_read) {
-    read(id->second, socket, frame);
-  } else {
-    socket.unread.push_back(frame);
-  }
+  socket.unread.push_back(frame);
+  if (socket.is_read) socket.is_read = member_.process_->event_loop.may_read_socket(id->second);
+  if (socket.is_read) resume_reading(id->second);
 }
 
 void Member::Sockets::read(ConnectionId id, Socket& socket, const std::string& frame) {

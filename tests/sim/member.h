@@ -64,6 +64,7 @@ struct Ensemble {
   size_t retain_bytes = size_t{1} * 1024 * 1024;
   size_t batch_records = 256;  // the most in one flush
   std::optional<uint64_t> apply_budget;
+  std::optional<uint64_t> log_window_max;
   state::IndexOptions index;  // the reference state keeps the defaults
   bool read_only_service = false;
   bool local_sessions = false;

@@ -35,6 +35,7 @@ replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) 
   config.feature_level = feature_level_;
   config.own_addresses.set_plain("clients:" + std::to_string(client_port()));
   config.apply_budget = ensemble_.apply_budget.value_or(config.apply_budget);
+  config.log_window_max = ensemble_.log_window_max.value_or(config.log_window_max);
   // Events then wait for several turns, because each turn serves only one connection.
   if (id_.value() % 3 != 0) config.delivery_budget = 1;
   // Watches then resume before the history without a restart, too.

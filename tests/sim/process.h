@@ -38,6 +38,7 @@ class Member::Sockets final : public loop::ClientNet {
   size_t send(ConnectionId id, replica::ClientBytes& bytes) override;
   void close_after_sending(ConnectionId id) override;
   void resume_reading(ConnectionId id) override;
+  void read_socket(ConnectionId id) override { resume_reading(id); }
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
   [[nodiscard]] loop::ClientSocket describe(ConnectionId) const override { return {}; }
   [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }

@@ -295,6 +295,8 @@ const std::vector<Aim> kAims = {
     {Mutant::kEvictionOutlivesWin, {"failovers", "distances"}, 3, "", "lag-stuck"},
     {Mutant::kSlowVoteDecides, {"failovers", "distances"}, 3, "", "lag-stuck"},
     {Mutant::kLateSessionServed, {"failovers"}, 3, "", "lag-session"},
+    {Mutant::kFloodHoldsQuietWrites, {"failovers"}, 3, "", "flood"},
+    {Mutant::kWindowIgnoresDelay, {"failovers"}, 3, "", "flood"},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},

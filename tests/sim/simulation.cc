@@ -89,6 +89,8 @@ struct Shape {
                static_cast<uint32_t>(random.between(1, 64))};
     }
     draw_voters(random);
+    // Ordinary worlds would never fill the window, so no write would wait for its admission.
+    if (random.chance(250)) log_window_max = 1 + random.below(4);
     faults = FaultMenu::draw(random);
     for (const std::string& family : options.always) faults.turn_on(family);
     if (faults.slow_applies && !apply_budget) apply_budget = 1;
@@ -138,6 +140,7 @@ struct Shape {
   size_t retain_bytes = size_t{1} * 1024 * 1024;
   size_t batch_records = 256;
   std::optional<uint64_t> apply_budget;
+  std::optional<uint64_t> log_window_max;
   state::IndexOptions index;
   bool read_only_service = false;
   bool has_key = false;
@@ -165,6 +168,7 @@ class Simulation {
     ensemble_.batch_records = shape_.batch_records;
     ensemble_.read_only_service = shape_.read_only_service;
     ensemble_.apply_budget = shape_.apply_budget;
+    if (!shape_.faults.failovers) ensemble_.log_window_max = shape_.log_window_max;
     ensemble_.index = shape_.index;
     ensemble_.local_sessions = options.local_sessions;
     if (seed % kInvariantsAlwaysEvery == 0) ensemble_.checks_every_turn = true;

@@ -20,6 +20,7 @@ subdir('state')
 subdir('storage')
 subdir('system')
 subdir('tls')
+subdir('fairness')
 subdir('zab')
 subdir('zookeeper')
 
@@ -42,7 +43,7 @@ foreach name, program : {
   'state' : {'sources' : [state_tests, proto_tests], 'needs' : rapidcheck_dep},
   # This one replaces operator new.
   'state_cost' : {'sources' : 'state/cost_test.cc'},
-  'replica' : {'sources' : [zab_tests, replica_tests, ensemble_scenarios]},
+  'replica' : {'sources' : [fairness_tests, zab_tests, replica_tests, ensemble_scenarios]},
   'storage' : {'sources' : storage_tests, 'suite' : 'asan',
     'depends' : [lmdb_recorder, crash_workload]},
   'loop' : {'needs' : server_dep, 'suite' : 'asan', 'sources' : [

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include <asio/buffer.hpp>
-#include <asio/post.hpp>
 
 #include "proto/jute.h"
 #include "server/grpc/client_session.h"
@@ -61,21 +60,19 @@ void ClientConnection::start(std::string_view plaintext) {
 }
 
 void ClientConnection::read() {
-  if (reading_ || is_dropped_) return;
+  if (is_dropped_) return;
   if (wire_.has_ended() && !closing()) {
     ++listener_.stats().dropped;
     close_after_sending();
     return;
   }
-  reading_ = true;
   const std::span<char> room = reader_.writable(read_bytes_);
   note_buffer(reader_.pending().size() + room.size());
-  wire_.wait_readable([this, alive = shared_from_this(), room] { on_readable(room); });
+  await_input();
 }
 
-void ClientConnection::on_readable(std::span<char> room) {
-  reading_ = false;
-  if (is_dropped_) return;
+void ClientConnection::receive() {
+  const std::span<char> room = reader_.writable(read_bytes_);
   asio::error_code error;
   const std::string_view bytes(room.data(), wire_.read(room, error));
   if (error) {
@@ -84,7 +81,9 @@ void ClientConnection::on_readable(std::span<char> room) {
     return;
   }
   if (bytes.empty()) return read();
+  if (!paused_ && !slowed_down_) paused_since_ms_ = -1;
   listener_.stats().bytes_received += bytes.size();
+  listener_.handler().note_socket_read(bytes.size());
   if (bytes.size() >= read_bytes_) {
     read_bytes_ = std::min(read_bytes_ * 2, limits::kReadChunkBytes);
   }
@@ -108,15 +107,8 @@ void ClientConnection::on_readable(std::span<char> room) {
 
 void ClientConnection::process_frames() {
   if (!any_frame_ && process_word()) return;
-  const int64_t began_ms = system::coarse_ms();
   while (!is_dropped_ && !closing()) {
     if (paused_ || draining_ || slowed_down_) return;
-    if (system::coarse_ms() - began_ms >= limits::kFrameBudgetMs) {
-      // Lets other connections and timers run first.
-      asio::post(wire_.socket().get_executor(),
-                 [this, alive = shared_from_this()] { process_frames(); });
-      return;
-    }
     const bool is_limited = listener_.options().max_requests_per_second > 0;
     if (is_limited && must_slow_down()) return;
     const FrameReader::Next next = reader_.next();
@@ -372,7 +364,7 @@ std::optional<std::string> ClientConnection::overdue(int64_t now_ms) {
 }
 
 bool ClientConnection::lives_unread(int64_t now_ms) {
-  if ((!paused_ && !slowed_down_) || closing()) return false;
+  if ((!paused_ && !slowed_down_ && !is_deferred()) || closing()) return false;
   if (paused_since_ms_ < 0 || unsent_bytes() > 0) paused_since_ms_ = now_ms;
   if (unsent_bytes() == 0) return now_ms - paused_since_ms_ < limits::kPausedAliveMs;
   return has_taken_more(now_ms) || !is_blocked_;

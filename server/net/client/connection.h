@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -47,7 +46,7 @@ class ClientConnection final : public ClientSocket {
 
  private:
   void read();
-  void on_readable(std::span<char> room);
+  void receive() override;
   void process_frames();
   // True: the next request has to wait, for its address has asked for too much.
   [[nodiscard]] bool must_slow_down();
@@ -86,7 +85,6 @@ class ClientConnection final : public ClientSocket {
   bool any_frame_ = false;       // the first bytes have been seen
   bool is_noted_plain_ = false;  // where TLS is spoken, too
   bool four_letter_ = false;
-  bool reading_ = false;      // an asynchronous read is under way
   bool paused_ = false;       // by the handler or by unsent bytes
   bool slowed_down_ = false;  // its address asks for too much
   bool is_late_ = false;      // the next request has waited for that

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <asio/buffer.hpp>
-#include <asio/post.hpp>
 
 #include "proto/base/address.h"
 #include "proto/limits.h"
@@ -60,7 +59,6 @@ void EtcdConnection::start(std::string url, std::vector<state::AuthId> ids,
                            std::string_view bytes) {
   url_ = std::move(url);
   ids_ = std::move(ids);
-  busy_since_ms_ = opened_ms_;
   const grpc::SessionLimits limits{.message_bytes_max = listener_.options().max_etcd_request_bytes,
                                    .unsent_pause_bytes = listener_.options().unsent_pause_bytes};
   grpc::Service& service = *this;
@@ -71,17 +69,11 @@ void EtcdConnection::start(std::string url, std::vector<state::AuthId> ids,
   }
   session_->receive(bytes);
   send_in_turn();
-  wait_readable();
+  await_input();
 }
 
 // Without a buffer of its own: most connections are idle.
-void EtcdConnection::wait_readable() {
-  wire_.wait_readable([this, alive = shared_from_this()] {
-    if (!is_dropped_) read();
-  });
-}
-
-void EtcdConnection::read() {
+void EtcdConnection::receive() {
   auto& room = listener_.etcd().room();
   asio::error_code error;
   const size_t size = wire_.read(room, error);
@@ -91,12 +83,13 @@ void EtcdConnection::read() {
     return;
   }
   listener_.stats().bytes_received += size;
+  listener_.handler().note_socket_read(size);
   if (size > 0 && !closing()) take({room.data(), size});
-  if (!is_dropped_) wait_readable();
+  await_input();
 }
 
 void EtcdConnection::take(std::string_view bytes) {
-  heard_ms_ = busy_since_ms_ = system::coarse_ms();
+  heard_ms_ = system::coarse_ms();
   pinged_ms_ = -1;
   send_in_turn();
   if (!wire_.is_secure()) {
@@ -121,6 +114,10 @@ void EtcdConnection::introduce() {
   handler().etcd_opened(id_, address_, port_, std::move(url_));
   if (!ids_.empty()) handler().etcd_proved(id_, ids_);
   if (proxy_) handler().etcd_proxied(id_, *proxy_);
+  if (handler().etcd_has_memory_for(id_)) return;
+  listener_.etcd().log_close(*this,
+                             "the clients of its prefix have used up their share of the memory");
+  close_after_sending();
 }
 
 bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
@@ -131,6 +128,7 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
     return true;
   }
   introduce();
+  if (closing()) return false;
   has_watched_ |= method == replica::EtcdMethod::kWatch;
   if (!handler().etcd_message({id_, stream}, method, message)) return false;
   if (listener_.options().max_requests_per_second > 0) {
@@ -141,10 +139,7 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
       return false;
     }
   }
-  if (system::coarse_ms() - busy_since_ms_ < limits::kFrameBudgetMs) return true;
-  // Lets other connections and timers run first.
-  asio::post(wire_.socket().get_executor(), [this, alive = shared_from_this()] { resume(); });
-  return false;
+  return true;
 }
 
 void EtcdConnection::ended(int32_t stream) { handler().etcd_ended({id_, stream}); }
@@ -223,7 +218,6 @@ void EtcdConnection::answer(replica::EtcdAnswer answer) {
 
 void EtcdConnection::resume() {
   if (is_dropped_) return;
-  busy_since_ms_ = system::coarse_ms();
   session_->resume();
   send_in_turn();
 }

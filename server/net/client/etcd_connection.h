@@ -1,4 +1,4 @@
-// A connection of etcd's API: the session of one client. What comes is read at once, for
+// A connection of etcd's API: the session of one client. What comes is read in turn, for
 // back-pressure is the session's business; what is to be sent goes out in turn with the other
 // connections.
 #pragma once
@@ -73,8 +73,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   // Returns the bytes that it has handed to the session.
   size_t continue_download();
   [[nodiscard]] loop::EtcdHandler& handler();
-  void wait_readable();
-  void read();
+  void receive() override;
   void take(std::string_view bytes);
   size_t resume_sending(size_t bytes_max) override;
   size_t write(size_t bytes_max);
@@ -90,7 +89,6 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   std::unique_ptr<grpc::ClientSession> session_;  // since the start
   int64_t heard_ms_;                              // when anything came last
   int64_t pinged_ms_ = -1;                        // since then
-  int64_t busy_since_ms_ = 0;                     // with the requests that came at once
   std::string url_;
   std::optional<HostPort> proxy_;  // where the client has reached `topoctl proxy`
   std::vector<state::AuthId> ids_;

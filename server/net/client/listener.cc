@@ -21,8 +21,7 @@ namespace {
 constexpr auto kSweepPeriod = std::chrono::milliseconds(500);
 // An attempt to send takes as long as sending so much, even if there is nothing.
 constexpr size_t kSendCostBytes = size_t{1} * 1024;
-// When more than so many sockets have long outputs, a turn writes only so much of those.
-constexpr size_t kFanOutSockets = 16;
+// When the long outputs need several turns anyway, each turn writes only so much of them.
 constexpr size_t kFanOutTurnBytes = size_t{128} * 1024;
 // So many certificates are verified again in each period, which takes about a millisecond.
 constexpr auto kCheckPeriod = std::chrono::milliseconds(10);
@@ -347,6 +346,10 @@ void ClientListener::resume_reading(ConnectionId id) {
   if (const auto connection = find<ClientConnection>(id)) connection->resume();
 }
 
+void ClientListener::read_socket(ConnectionId id) {
+  if (const auto socket = find<ClientSocket>(id)) socket->read_deferred();
+}
+
 loop::ClientSocket ClientListener::describe(ConnectionId id) const {
   const auto socket = find<ClientSocket>(id);
   return socket == nullptr ? loop::ClientSocket{} : socket->describe();
@@ -362,6 +365,7 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
   alive->drop();
   if (sockets_.erase(alive->id()) == 0) return;
   if (alive->wire().is_secure()) --stats_.secure_connections;
+  with_long_output_.remove(alive->id());
   presented_.remove(alive->id(), alive->address());
   forget(alive->address());
   alive->tell_closed(reason);
@@ -372,29 +376,34 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
 bool ClientListener::resume_sending() {
   if (held_bytes() > options_.max_unsent_bytes_total) close_slowest_readers();
   size_t left = limits::kTurnWorkBytes;
-  const auto write_first = [&](auto& queue) {
-    const std::shared_ptr<ClientSocket> socket = std::move(queue.front());
-    queue.pop_front();
-    left -= std::min(left, std::max(socket->take_turn(left), kSendCostBytes));
+  const auto write = [&](ClientSocket& socket) {
+    const size_t bytes = std::max(socket.take_turn(left), kSendCostBytes);
+    left -= std::min(left, bytes);
     ++written_sockets_;
+    return bytes;
   };
   while (left > 0 && !in_turn_.empty() && written_sockets_ < kSocketsPerTurn) {
-    if (in_turn_.front()->unsent_bytes() <= limits::kReadChunkBytes) {
-      write_first(in_turn_);
-    } else {
-      with_long_output_.push_back(std::move(in_turn_.front()));
-      in_turn_.pop_front();
+    std::shared_ptr<ClientSocket> socket = std::move(in_turn_.front());
+    in_turn_.pop_front();
+    if (socket->unsent_bytes() <= limits::kReadChunkBytes) {
+      write(*socket);
+    } else if (!socket->is_dropped()) {
+      const ConnectionId id = socket->id();
+      with_long_output_.push_back({handler_->client_of(id), id}, std::move(socket));
     }
   }
   // Many long outputs take many turns in any case, and short turns delay other clients less. While
   // the outputs take much memory, they must leave as fast as they are made.
-  const bool is_fan_out = with_long_output_.size() > kFanOutSockets &&
-                          held_bytes() < options_.max_unsent_bytes_total / 8;
+  const bool is_much = with_long_output_.size() > 1 || stats_.unsent_bytes > limits::kTurnWorkBytes;
+  const bool is_fan_out = is_much && held_bytes() < options_.max_unsent_bytes_total / 8;
   left = is_fan_out ? kFanOutTurnBytes : limits::kTurnWorkBytes;
-  while (left > 0 && !with_long_output_.empty()) write_first(with_long_output_);
+  while (left > 0 && with_long_output_.has_ready()) {
+    const auto next = with_long_output_.take();
+    if (next) with_long_output_.charge(next->requester.connection, write(*next->item) / 1'024);
+  }
   written_sockets_ = 0;
   left_in_turn_ = in_turn_.size();
-  return !in_turn_.empty() || !with_long_output_.empty();
+  return !in_turn_.empty() || with_long_output_.has_ready();
 }
 
 // Sockets that wait since an earlier turn have the first claim, so that none of them starves.

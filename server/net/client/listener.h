@@ -18,6 +18,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/error.h"
+#include "server/fairness/fair_queue.h"
 #include "server/loop/interfaces.h"
 #include "server/net/acceptor.h"
 #include "server/net/client/connection.h"
@@ -63,6 +64,7 @@ class ClientListener final : public loop::ClientNet {
   bool resume_sending() override;
   void close_after_sending(ConnectionId id) override;
   void resume_reading(ConnectionId id) override;
+  void read_socket(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
   [[nodiscard]] loop::ClientSocket describe(ConnectionId id) const override;
   [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
@@ -155,9 +157,9 @@ class ClientListener final : public loop::ClientNet {
   uint64_t last_id_ = 0;
   bool stopping_ = false;
   std::unordered_map<ConnectionId, std::shared_ptr<ClientSocket>> sockets_;
-  std::unordered_map<std::string, uint32_t> per_address_;       // handshakes, too
-  std::deque<std::shared_ptr<ClientSocket>> in_turn_;           // with something to send
-  std::deque<std::shared_ptr<ClientSocket>> with_long_output_;  // moved here from `in_turn_`
+  std::unordered_map<std::string, uint32_t> per_address_;                // handshakes, too
+  std::deque<std::shared_ptr<ClientSocket>> in_turn_;                    // with something to send
+  fairness::FairQueue<std::shared_ptr<ClientSocket>> with_long_output_;  // from `in_turn_`
   RequestRates rates_;
   Sockets slowed_down_;
   PresentedCertificates presented_;

@@ -27,6 +27,23 @@ loop::ClientSocket ClientSocket::describe() const {
           .unsent_bytes = unsent_bytes()};
 }
 
+void ClientSocket::await_input() {
+  if (input_ != Input::kUnwanted || is_dropped_) return;
+  input_ = Input::kAwaited;
+  auto on_readable = [this, alive = shared_from_this()](const asio::error_code& error) {
+    if (error || is_dropped_) return;
+    input_ = Input::kDeferred;
+    if (listener_.handler().may_read_socket(id_)) read_deferred();
+  };
+  wire_.socket().async_wait(asio::socket_base::wait_read, std::move(on_readable));
+}
+
+void ClientSocket::read_deferred() {
+  if (!is_deferred() || is_dropped_) return;
+  input_ = Input::kUnwanted;
+  receive();
+}
+
 void ClientSocket::send_in_turn() {
   if (!std::exchange(is_listed_, true)) listener_.send_in_turn(shared_from_this());
 }

@@ -30,6 +30,8 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
 
   // Its turn has come, for so many bytes; returns how many were written.
   size_t take_turn(size_t bytes_max);
+  // Reads once, if the socket has had to wait for its turn.
+  void read_deferred();
   // After `ClientListener::slow_down`.
   virtual void resume_reading() = 0;
   // The server stops.
@@ -49,6 +51,7 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] const ClientWire& wire() const { return wire_; }
+  [[nodiscard]] bool is_dropped() const { return is_dropped_; }
   [[nodiscard]] bool closing() const { return closing_since_ms_ >= 0; }
   [[nodiscard]] virtual loop::ClientSocket describe() const;
   // Not with the kernel yet.
@@ -62,6 +65,10 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   ClientSocket(ClientListener& listener, ConnectionId id, ClientWire wire, std::string address,
                uint16_t port, int64_t now_ms);
 
+  // Calls `receive` once input has arrived and the connection has its turn.
+  void await_input();
+  [[nodiscard]] bool is_deferred() const { return input_ == Input::kDeferred; }
+  virtual void receive() = 0;
   virtual size_t resume_sending(size_t bytes_max) = 0;
   // Offers the kernel what is in `out_`, once. If it takes nothing, the connection's turn comes
   // when it does.
@@ -89,8 +96,11 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   bool is_dropped_ = false;
 
  private:
+  enum class Input : uint8_t { kUnwanted, kAwaited, kDeferred };
+
   void wait_writable();
 
+  Input input_ = Input::kUnwanted;
   size_t noted_unsent_ = 0;
   size_t noted_own_unsent_ = 0;
 };

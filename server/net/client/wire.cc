@@ -32,6 +32,12 @@ std::string ClientWire::distrust(const tls::PortKeys& keys) const {
                                 : X509_verify_cert_error_string(objection);
 }
 
+size_t ClientWire::read(std::span<char> room, asio::error_code& error) {
+  const size_t bytes = socket_.read_some(asio::buffer(room.data(), room.size()), error);
+  if (error == asio::error::would_block) error.clear();
+  return bytes;
+}
+
 std::string ClientWire::received(std::string_view bytes, FrameReader& reader) {
   if (session_ == nullptr) {
     reader.filled(bytes.size());

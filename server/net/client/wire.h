@@ -5,14 +5,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <asio/ip/tcp.hpp>
 
 #include "proto/frame.h"
 #include "server/loop/interfaces.h"
-#include "server/net/socket_reader.h"
 #include "server/tls/port_keys.h"
 #include "server/tls/session.h"
 
@@ -37,14 +38,8 @@ class ClientWire {
   // Why these keys would refuse the client's certificate if it came today; empty: they would not.
   [[nodiscard]] std::string distrust(const tls::PortKeys& keys) const;
 
-  // These two functions are those of `SocketReader`.
-  template <class Handler>
-  void wait_readable(Handler handler) {
-    reader_.wait(socket_, std::move(handler));
-  }
-  [[nodiscard]] size_t read(std::span<char> room, asio::error_code& error) {
-    return reader_.read(socket_, room, error);
-  }
+  // Returns the number of bytes read, which is 0 without an error if nothing has arrived.
+  [[nodiscard]] size_t read(std::span<char> room, asio::error_code& error);
   // These bytes were read from the socket, into the room that the reader gave last: gives the
   // reader what they mean. The error says why the session cannot go on; empty: all is well.
   [[nodiscard]] std::string received(std::string_view bytes, FrameReader& reader);
@@ -79,7 +74,6 @@ class ClientWire {
   asio::ip::tcp::socket socket_;
   std::unique_ptr<tls::Session> session_;
   size_t output_sent_ = 0;  // of the session's output
-  SocketReader reader_;
   bool shares_records_ = false;
   bool has_ended_ = false;
   bool has_said_end_ = false;

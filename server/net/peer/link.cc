@@ -71,15 +71,13 @@ void PeerLink::read() {
   if (closed_) return;
   const size_t stranger_bytes = session() != nullptr ? kTlsHandshakeReadBytes : kStrangerReadBytes;
   const std::span<char> room = wire_.writable(open_ ? limits::kReadChunkBytes : stranger_bytes);
-  reader_.wait(socket_, [this, alive = shared_from_this(), room] {
+  auto on_read = [this, alive = shared_from_this()](const asio::error_code& error, size_t bytes) {
     if (closed_) return;
-    asio::error_code error;
-    const size_t bytes = reader_.read(socket_, room, error);
     if (error) return ended(error);
-    if (bytes == 0) return read();
     bytes_received_ += bytes;
     received(wire_.received(bytes));
-  });
+  };
+  socket_.async_read_some(asio::buffer(room.data(), room.size()), std::move(on_read));
 }
 
 void PeerLink::ended(const asio::error_code& error) {

@@ -21,7 +21,6 @@
 #include "proto/ids.h"
 #include "server/net/peer/handshake.h"
 #include "server/net/peer/wire.h"
-#include "server/net/socket_reader.h"
 #include "server/tls/openssl.h"
 
 namespace topod::net {
@@ -116,7 +115,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   PeerLinkOwner& owner_;
   asio::ip::tcp::socket socket_;
-  SocketReader reader_;
   std::string address_;
   PeerHandshake::Side side_;
   PeerHandshake handshake_;

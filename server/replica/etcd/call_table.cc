@@ -61,6 +61,9 @@ void EtcdCallTable::closed(ConnectionId id) {
     cancel((next++)->first);
   }
   endpoints.erase(id);
+  const Connection* const connection = connections.find(id);
+  if (connection != nullptr && connection->tenant != nullptr)
+    connection->tenant->connection_closed(id);
   connections.remove(id);
 }
 

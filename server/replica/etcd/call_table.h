@@ -34,10 +34,11 @@ struct EtcdParts {
   Forwarding& forwarding;
   Syncs& syncs;
   LeaderMoves& leader_moves;
+  Tenants& tenants;
 };
 
-// This bit is set in the numbers that etcd calls use with `Syncs` and `Forwarding`. The numbers of
-// ZooKeeper clients never reach it.
+// This bit is set in the numbers that etcd calls use with `Syncs`. The numbers of ZooKeeper clients
+// never reach it.
 inline constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 
 // Returns the operation under which `Usage` counts a method.
@@ -47,9 +48,9 @@ inline constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 
 struct EtcdCall {
   EtcdMethod method = EtcdMethod::kRange;
-  size_t unanswered = 0;   // requests that have no response yet
-  bool has_ended = false;  // the client has sent its last request
-  uint64_t write = 0;      // the forward number of the call's outstanding write, or 0
+  size_t unanswered = 0;         // requests that have no response yet
+  bool has_ended = false;        // the client has sent its last request
+  Forwarding::Ticket write = 0;  // of the call's outstanding write
 };
 
 class EtcdCallTable {
@@ -97,6 +98,11 @@ class EtcdCallTable {
   [[nodiscard]] bool contains(const EtcdStream& stream) const { return calls_.contains(stream); }
   [[nodiscard]] EtcdCall& at(const EtcdStream& stream) { return calls_.at(stream); }
   [[nodiscard]] const std::map<EtcdStream, EtcdCall>& all() const { return calls_; }
+  // The stream of a backup may belong to a connection that was never opened here.
+  [[nodiscard]] fairness::Requester requester_of(ConnectionId id) const {
+    const Connection* const connection = connections.find(id);
+    return {connection == nullptr ? ClientId{} : connection->client, id};
+  }
   [[nodiscard]] bool is_restricted(const EtcdStream& stream) const {
     return connections.find(stream.connection)->is_restricted;
   }

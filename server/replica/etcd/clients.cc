@@ -66,6 +66,7 @@ void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t por
   Connection& connection = calls_.connections.add(id);
   connection.address = address;
   connection.port = port;
+  connection.connected_wall_ms = now_.wall_ms;
   calls_.endpoints[id] = {std::move(url)};
   connection.is_authenticated_enough = parts_.config.required_schemes.empty();
   proved(id, {{std::string(state::kSchemeIp), connection.address}});
@@ -78,6 +79,7 @@ void EtcdClients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
   connection->is_authenticated_enough |= ids.size() == 1 && ids[0].scheme == state::kSchemeSuper;
   // Of too many to be kept, it has none.
   static_cast<void>(connection->add_ids(std::move(ids), parts_.config.required_schemes));
+  connection->join(parts_.tenants);
 }
 
 void EtcdClients::proxied(ConnectionId id, const HostPort& proxy) {
@@ -245,7 +247,7 @@ void EtcdClients::release(const EtcdStream& stream, const EtcdCall& call) {
 
 void EtcdClients::closed(ConnectionId id) {
   calls_.closed(id);
-  reads_.set_full(id, false);
+  reads_.closed(id);
   writes_.closed(id);
   proxies_.closed(id);
 }
@@ -305,7 +307,6 @@ void EtcdClients::ask_for_deletions() {
   if (state::lists_deletions(parts_.state) || writes_.why_not_write(false)) return;
   if (!deletions_awaited_ms_) deletions_awaited_ms_ = deletions_due_ms_;
   entry::Entry entry;
-  parts_.forwarding.number(entry);
   entry.mutable_etcd_write()->set_op(static_cast<int32_t>(state::EtcdWrite::kListDeletions));
   parts_.forwarding.submit(entry, kThisServer, now_);
 }
@@ -326,6 +327,13 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
   reads_.applied(effects);
   heartbeats_.applied(effects);
   writes_.applied(entry, effects);
+}
+
+void EtcdClients::revoke_leases_of(const RevokedClient& revoked) {
+  if (!revoked.abandoned_prefix.empty()) return revoked_.add_prefix(revoked.abandoned_prefix);
+  for (const auto& [lease, renewal] : reads_.renewals()) {
+    if (revoked.was(renewal.user)) revoked_.add(lease, renewal.monotonic_ms);
+  }
 }
 
 void EtcdClients::state_replaced() {
@@ -353,7 +361,7 @@ void EtcdClients::answer_reads() {
   watches_.deliver();
   has_more_reads_ |= reads_.answer_observers();
   if (!moves_.empty()) answer_moves();
-  has_more_reads_ |= writes_.resume_one_check();  // the next turn sends the request on
+  has_more_reads_ |= writes_.resume_check();  // the next turn sends the request on
 }
 
 void EtcdClients::collect(std::vector<EtcdAnswer>& answers) {
@@ -370,6 +378,7 @@ void EtcdClients::collect(std::vector<EtcdAnswer>& answers) {
 }
 
 void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
+  revoked_.tick(now);
   if (!is_active_ && calls() == 0 && !reads_.awaits_leader() && !writes_.is_hold_over()) return;
   now_ = now;
   watches_.tick(now);

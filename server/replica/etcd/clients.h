@@ -20,6 +20,7 @@
 #include "server/replica/etcd/heartbeats.h"
 #include "server/replica/etcd/proxies.h"
 #include "server/replica/etcd/reads.h"
+#include "server/replica/etcd/revoked_leases.h"
 #include "server/replica/etcd/watches.h"
 #include "server/replica/etcd/writes.h"
 
@@ -65,6 +66,12 @@ class EtcdClients {
   void replayed(const state::Effects& effects) {
     if (keeps_history_) watches_.applied(effects);
   }
+  // Renews the budgets for long requests.
+  void begin_turn(Moment now) {
+    now_ = now;
+    reads_.begin_turn();
+    writes_.begin_turn();
+  }
   // A committed entry has been evaluated.
   void applied(const entry::Entry& entry, const state::Effects& effects, Moment now);
   // A snapshot has replaced the state.
@@ -76,6 +83,7 @@ class EtcdClients {
   // Takes the remaining times and the renewals of leases from the leader's reply.
   void take_lease_status(const peer::SyncReply& reply, Moment now) {
     reads_.take_lease_status(reply, now);
+    revoked_.take_lease_status(reply, now);
   }
   // Releases the reads of this confirmation. Returns false for the number of a ZooKeeper client.
   bool synced(uint64_t number) { return reads_.synced(number); }
@@ -83,6 +91,8 @@ class EtcdClients {
   void answer_reads();
   // Handles timeouts. `leaderless_ms` is the time at which this server lost its leader.
   void tick(Moment now, std::optional<int64_t> leaderless_ms);
+  // Begins to revoke the leases of a revoked client.
+  void revoke_leases_of(const RevokedClient& revoked);
   // Ends all calls with an error. Their writes may still be applied.
   void end_all(const etcd::Refusal& why, bool with_watches = true);
   // This server is about to stop, and its watchers will resume at another member.
@@ -99,21 +109,12 @@ class EtcdClients {
   [[nodiscard]] bool has_more_reads() const {
     return has_more_reads_ || writes_.has_unchecked() || watches_.has_work();
   }
-  // Whether a client still waits for the write that `Forwarding` knows by this name.
-  [[nodiscard]] bool waits_for(ConnectionId name) const { return writes_.waits_for(name); }
+  // Whether a client still waits for this write.
+  [[nodiscard]] bool waits_for(Forwarding::Ticket write) const { return writes_.waits_for(write); }
 
   // ---- back-pressure: writes that have been received and not answered ------------------------
   [[nodiscard]] size_t outstanding() const { return writes_.outstanding(); }
   [[nodiscard]] size_t outstanding_bytes() const { return writes_.outstanding_bytes(); }
-  [[nodiscard]] size_t outstanding_of(ConnectionId id) const {
-    const Connection* const connection = find(id);
-    return connection == nullptr ? 0 : connection->etcd_writes;
-  }
-  // Returns an upper bound, because requests in their size check count for every connection.
-  [[nodiscard]] size_t outstanding_bytes_of(ConnectionId id) const {
-    const Connection* const connection = find(id);
-    return connection == nullptr ? 0 : connection->etcd_write_bytes + writes_.unchecked_bytes();
-  }
 
   // ---- monitoring ----------------------------------------------------------------------------
   [[nodiscard]] const Connection* find(ConnectionId id) const {
@@ -169,6 +170,7 @@ class EtcdClients {
   EtcdWatches watches_{parts_.config, parts_.state, calls_.connections, answers_};
   EtcdReads reads_{parts_, calls_, answers_, watches_, now_};
   EtcdWrites writes_{parts_, calls_, answers_, reads_, watches_, now_};
+  RevokedLeases revoked_{parts_};
   ProxyProbes proxies_;
   ProxyHeartbeats heartbeats_{parts_.config, parts_.state, answers_};
   std::vector<Held> held_;

@@ -76,7 +76,6 @@ void EtcdLocks::leave(const Waiter& waiter, Moment now) {
   entry::ClientWrite& write = *entry.mutable_etcd_write() = waiter.asker;
   write.set_op(static_cast<int32_t>(state::EtcdWrite::kTxn));
   write.set_body(txn.SerializeAsString());
-  forwarding_.number(entry);
   forwarding_.submit(entry, kThisServer, now);
 }
 

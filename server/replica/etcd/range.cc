@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "proto/limits.h"
-
 namespace topod::replica {
 
 namespace {
@@ -13,7 +11,7 @@ constexpr int kBeginningsMax = 4;
 }  // namespace
 
 std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader,
-                                                 const EtcdHistory& history) {
+                                                 const EtcdHistory& history, size_t work_bytes) {
   if (shown_ && shown_ != state_->changed && !catch_up(reader, history)) {
     listing_ = listing_.restarted();
     shown_.reset();
@@ -22,8 +20,8 @@ std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader
   if (!shown_ && listing_.is_of_the_past()) history.recall(listing_, reader);
   if (!shown_) first_revision_ = state::revision_of(*state_);
   shown_ = state_->changed;
-  const auto is_complete =
-      listing_.step(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
+  const bool is_one_step = begun_ >= kBeginningsMax || request().range_end().empty();
+  const auto is_complete = listing_.step(reader, is_one_step ? SIZE_MAX : work_bytes);
   if (!is_complete) return tl::unexpected(is_complete.error());
   if (!*is_complete) return std::nullopt;
   return listing_.take();

@@ -30,10 +30,11 @@ class EtcdRange {
   void set_page(size_t bytes, uint64_t keys_before) { listing_.set_page(bytes, keys_before); }
   [[nodiscard]] const state::EtcdListing& listing() const { return listing_; }
   [[nodiscard]] size_t bytes() const { return listing_.bytes(); }
-  // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
-  // header, of the state at `revision`, or at the revision that is asked for.
+  // Works as much as it takes to write so many bytes. Nothing: it is to go on in another turn. Else
+  // the answer without its header, of the state at `revision`, or at the revision that is asked
+  // for.
   [[nodiscard]] std::optional<Answer> step(const state::EtcdReader& reader,
-                                           const EtcdHistory& history);
+                                           const EtcdHistory& history, size_t work_bytes);
   // For the header of the answer.
   [[nodiscard]] Zxid revision() const;
   // Whether no entry has been applied since the range began.

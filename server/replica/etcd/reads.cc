@@ -10,11 +10,11 @@
 namespace topod::replica {
 
 namespace {
-// At most so many long ranges are executed at the same time, because each takes memory.
-constexpr size_t kLongRangesMax = 4;
 // A unit of the work meter takes about as long as writing so many bytes.
 constexpr size_t kUnitWorkBytes = 128;
 constexpr int64_t kRenewalWaitMs = 250;
+// After a heavy transaction, the next job waits at most this long for other requests to finish.
+constexpr int64_t kRestUs = 5'000;
 }  // namespace
 
 void EtcdReads::wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
@@ -40,6 +40,11 @@ void EtcdReads::range(const EtcdStream& stream, EtcdMethod method, std::string_v
   } else {
     wait(stream, EtcdMethod::kRange, bytes);
   }
+}
+
+void EtcdReads::read_txn(const EtcdStream& stream, std::string_view bytes, bool is_heavy) {
+  wait(stream, EtcdMethod::kTxn, bytes);
+  gathered_.back().is_heavy = is_heavy;
 }
 
 void EtcdReads::read_leader(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
@@ -79,8 +84,12 @@ void EtcdReads::drained(const EtcdStream& stream) {
 }
 
 void EtcdReads::set_full(ConnectionId id, bool is_full) {
-  full_.erase(id);
-  if (is_full) full_.insert(id);
+  backlog_.set_paused(calls_.requester_of(id), is_full);
+}
+
+void EtcdReads::closed(ConnectionId id) {
+  backlog_.remove(id);
+  jobs_.remove(id);
 }
 
 void EtcdReads::release(const EtcdStream& stream, const EtcdCall& call) {
@@ -109,8 +118,13 @@ void EtcdReads::clear() {
   gathered_.clear();
   asked_.clear();
   confirmed_.clear();
-  ranges_.clear();
-  postponed_.clear();
+  backlog_.clear();
+  jobs_.clear();
+}
+
+void EtcdReads::begin_turn() {
+  has_resumed_job_ = false;
+  if (std::exchange(has_run_heavy_txn_, false)) rests_since_us_ = now_.monotonic_us;
 }
 
 // ---- confirmation by the leader -----------------------------------------------------------------
@@ -198,24 +212,31 @@ bool EtcdReads::synced(uint64_t number) {
 // ---- responses ----------------------------------------------------------------------------------
 
 bool EtcdReads::answer_confirmed() {
-  if (confirmed_.empty() && ranges_.empty() && postponed_.empty()) return false;
-  const size_t ranges = ranges_.size();
-  std::vector<Read> waiting;
-  while (!confirmed_.empty() && answers_.bytes() < limits::kTurnWorkBytes) {
-    Read read = std::move(confirmed_.front());
-    confirmed_.pop_front();
-    if (!calls_.contains(read.stream)) continue;
-    if (full_.contains(read.stream.connection)) {
-      waiting.push_back(std::move(read));
-    } else {
-      execute(read);
+  if (!confirmed_.empty()) execute_confirmed();
+  while (backlog_.has_ready() && answers_.bytes() < limits::kTurnWorkBytes) {
+    auto next = backlog_.take();
+    if (!next) break;
+    const size_t done_bytes = answers_.bytes();
+    execute(std::move(next->item));
+    backlog_.charge(next->requester.connection, (answers_.bytes() - done_bytes) / 1'024);
+  }
+  const bool has_more_jobs = !jobs_.empty() && resume_job();
+  return has_more_jobs || backlog_.has_ready();
+}
+
+// The order matters only once a turn's budget is spent, so most reads never enter the backlog.
+void EtcdReads::execute_confirmed() {
+  for (Read& read : std::exchange(confirmed_, {})) {
+    const ConnectionId id = read.stream.connection;
+    const bool is_urgent =
+        read.method == EtcdMethod::kLeaseKeepAlive || read.method == EtcdMethod::kSnapshot;
+    if (is_urgent || (!backlog_.has_ready() && !backlog_.is_paused(id) &&
+                      answers_.bytes() < limits::kTurnWorkBytes)) {
+      execute(std::move(read));
+    } else if (calls_.contains(read.stream)) {
+      backlog_.push_back(calls_.requester_of(id), std::move(read));
     }
   }
-  if (ranges_.size() == ranges) resume_one_range();  // else one has begun in this turn
-  const bool has_more = !confirmed_.empty() || !ranges_.empty();
-  confirmed_.insert(confirmed_.begin(), std::make_move_iterator(waiting.begin()),
-                    std::make_move_iterator(waiting.end()));
-  return has_more;
 }
 
 state::EtcdReader EtcdReads::reader_of(const EtcdStream& stream) const {
@@ -223,28 +244,24 @@ state::EtcdReader EtcdReads::reader_of(const EtcdStream& stream) const {
   return {.ids = connection.ids, .skip_acl = parts_.config.skip_acl || connection.is_super};
 }
 
-void EtcdReads::execute(const Read& read) {
+void EtcdReads::execute(Read read) {
+  if (!calls_.contains(read.stream)) return;
   watches_.flush(read.stream.connection);
   switch (read.method) {
-    case EtcdMethod::kRange:
-      if (auto request = calls_.parse<etcd::RangeRequest>(read.stream, read.message)) {
-        begin_range(read.stream, std::move(*request));
-      }
+    case EtcdMethod::kRange: {
+      Job job{std::move(read)};
+      if (step(job, kFirstStepBytes)) break;
+      if (!jobs_.empty()) job.range.reset();
+      const fairness::Requester requester = calls_.requester_of(job.read.stream.connection);
+      jobs_.add(requester, std::move(job));
       break;
+    }
     case EtcdMethod::kTxn:
-      if (const auto request = calls_.parse<etcd::TxnRequest>(read.stream, read.message)) {
-        const state::EtcdReader reader = reader_of(read.stream);
-        const auto recall = [&](auto& listing) { watches_.history().recall(listing, reader); };
-        const uint64_t units = parts_.state.work.total();
-        auto response = state::read_txn(parts_.state, reader, *request, recall);
-        const uint64_t work = parts_.state.work.total() - units;
-        answers_.count_work(work * kUnitWorkBytes);
-        if (heaviest_txn_.is_exceeded_by(work)) {
-          heaviest_txn_ = {.work = work, .operation = "Txn", .connection = read.stream.connection};
-        }
-        if (!response) return calls_.refuse(read.stream, response.error());
-        answers_.answer_with(read.stream, std::move(*response));
-        calls_.answered(read.stream);
+      if (read.is_heavy) {
+        const fairness::Requester requester = calls_.requester_of(read.stream.connection);
+        jobs_.add(requester, {std::move(read)});
+      } else {
+        execute_txn(read);
       }
       break;
     case EtcdMethod::kCompact: compact(read.stream, read.message, true); break;
@@ -257,72 +274,114 @@ void EtcdReads::execute(const Read& read) {
   }
 }
 
-void EtcdReads::begin_range(const EtcdStream& stream, etcd::RangeRequest request) {
-  const EtcdMethod method = calls_.at(stream).method;
-  if (method == EtcdMethod::kRangeStream)
-    return step(range_streams_.begin_page(stream, std::move(request)));
-  const auto* cached =
-      method == EtcdMethod::kRange ? cache_.find(request, reader_of(stream)) : nullptr;
-  if (cached == nullptr) return step(EtcdRange(stream, parts_.state, std::move(request)));
-  answers_.answer_with(stream, *cached);
-  calls_.answered(stream);
-}
-
-void EtcdReads::step(EtcdRange range) {
-  const EtcdStream stream = range.stream();
+void EtcdReads::execute_txn(const Read& read) {
+  const auto request = calls_.parse<etcd::TxnRequest>(read.stream, read.message);
+  if (!request) return;
+  const state::EtcdReader reader = reader_of(read.stream);
+  const auto recall = [&](auto& listing) { watches_.history().recall(listing, reader); };
   const uint64_t units = parts_.state.work.total();
-  auto answer = range.step(reader_of(stream), watches_.history());
-  if (!answer) {
-    answers_.count_work(limits::kTurnWorkBytes);
-    const ReplicaConfig& config = parts_.config;
-    if (!range_streams_.contains(stream) &&
-        range.bytes() >
-            std::min(config.max_event_bytes, config.memory.scratch_bytes / kLongRangesMax)) {
-      calls_.refuse(stream, etcd::kAnswerTooLong);
-    } else if (ranges_.size() < kLongRangesMax) {
-      ranges_.push_back(std::move(range));
+  auto response = state::read_txn(parts_.state, reader, *request, recall);
+  const uint64_t work = parts_.state.work.total() - units;
+  answers_.count_work(work * kUnitWorkBytes);
+  has_run_heavy_txn_ |= work * kUnitWorkBytes >= limits::kTurnWorkBytes;
+  if (heaviest_txn_.is_exceeded_by(work)) {
+    heaviest_txn_ = {.work = work, .operation = "Txn", .connection = read.stream.connection};
+  }
+  if (!response) return calls_.refuse(read.stream, response.error());
+  answers_.answer_with(read.stream, std::move(*response));
+  calls_.answered(read.stream);
+}
+
+// A write takes several turns. Without a rest, each of them would include a heavy transaction.
+bool EtcdReads::is_resting() const {
+  return rests_since_us_ && now_.monotonic_us - *rests_since_us_ < kRestUs &&
+         (parts_.zab.history().unapplied() > 0 || parts_.forwarding.size() > 0 || awaits_leader());
+}
+
+// Gives one job its step of this turn. Returns true if the next turn must come at once. Otherwise
+// the jobs wait for a reply of the leader, or for their clients to read.
+bool EtcdReads::resume_job() {
+  if (has_resumed_job_) return true;
+  if (is_resting()) return false;
+  rests_since_us_.reset();
+  const auto has_room = [this](ConnectionId id) { return !backlog_.is_paused(id); };
+  while (auto next = jobs_.take(has_room)) {
+    Job& job = next->item;
+    const EtcdStream stream = job.read.stream;
+    if (!calls_.contains(stream)) {
+      jobs_.ended(stream.connection);
+      continue;
+    }
+    if (!has_room(stream.connection)) {
+      job.range.reset();
+      jobs_.ended(stream.connection);
+      jobs_.put_back(std::move(*next));
+      continue;
+    }
+    has_resumed_job_ = true;
+    watches_.flush(stream.connection);
+    if (job.read.is_heavy) execute_txn(job.read);
+    if (job.read.is_heavy || step(job, kJobStepBytes)) {
+      jobs_.ended(stream.connection);
     } else {
-      postpone(range);
+      jobs_.put_back(std::move(*next));
     }
-  } else if (!*answer) {
-    calls_.refuse(stream, answer->error());
-  } else if (range_streams_.contains(stream)) {
-    if (range_streams_.send_page(range, std::move(**answer))) calls_.answered(stream);
-  } else if (calls_.at(stream).method != EtcdMethod::kRange) {
-    // The answer is short, but all observers read all candidates when a leader's key is deleted.
-    answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
-    answer_leader(stream, **answer, range.revision());
-  } else if (range.bytes() >= state::kLongAnswerBytes && range.is_undisturbed()) {
-    EtcdRangeCache::Body body = answers_.share(std::move(**answer));
-    answers_.answer_with(stream, body);
-    calls_.answered(stream);
-    cache_.add(range.listing(), std::move(body));
+    return !jobs_.empty();
+  }
+  return false;
+}
+
+std::optional<EtcdRange> EtcdReads::begin_range(const Read& read) {
+  auto request = calls_.parse<etcd::RangeRequest>(read.stream, read.message);
+  if (!request) return std::nullopt;
+  const EtcdMethod method = calls_.at(read.stream).method;
+  if (method == EtcdMethod::kRangeStream)
+    return range_streams_.begin_page(read.stream, std::move(*request));
+  const auto* cached =
+      method == EtcdMethod::kRange ? cache_.find(*request, reader_of(read.stream)) : nullptr;
+  if (cached == nullptr) return EtcdRange(read.stream, parts_.state, std::move(*request));
+  answers_.answer_with(read.stream, *cached);
+  calls_.answered(read.stream);
+  return std::nullopt;
+}
+
+bool EtcdReads::step(Job& job, size_t work_bytes) {
+  if (!job.range) job.range = begin_range(job.read);
+  if (!job.range) return true;
+  const EtcdStream stream = job.read.stream;
+  const uint64_t units = parts_.state.work.total();
+  auto answer = job.range->step(reader_of(stream), watches_.history(), work_bytes);
+  // Even a short response may have needed many keys.
+  answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
+  const ReplicaConfig& config = parts_.config;
+  const size_t bytes_max =
+      std::min(config.max_event_bytes, config.memory.scratch_bytes / kRunningJobsMax);
+  if (!answer) {
+    if (range_streams_.contains(stream) || job.range->bytes() <= bytes_max) return false;
+    calls_.refuse(stream, etcd::kAnswerTooLong);
+  } else if (*answer) {
+    answer_range(*job.range, std::move(**answer));
   } else {
-    answers_.answer_with(stream, std::move(**answer), range.revision());
+    calls_.refuse(stream, answer->error());
+  }
+  return true;
+}
+
+void EtcdReads::answer_range(const EtcdRange& range, state::EtcdBody body) {
+  const EtcdStream stream = range.stream();
+  if (range_streams_.contains(stream)) {
+    if (range_streams_.send_page(range, std::move(body))) calls_.answered(stream);
+  } else if (calls_.at(stream).method != EtcdMethod::kRange) {
+    answer_leader(stream, body, range.revision());
+  } else if (range.bytes() >= state::kLongAnswerBytes && range.is_undisturbed()) {
+    EtcdRangeCache::Body shared = answers_.share(std::move(body));
+    answers_.answer_with(stream, shared);
+    calls_.answered(stream);
+    cache_.add(range.listing(), std::move(shared));
+  } else {
+    answers_.answer_with(stream, std::move(body), range.revision());
     calls_.answered(stream);
   }
-}
-
-// With one in each turn, after the short ones, so that nobody waits for long.
-void EtcdReads::resume_one_range() {
-  while (!ranges_.empty()) {
-    EtcdRange range = std::move(ranges_.front());
-    ranges_.pop_front();
-    if (!calls_.contains(range.stream())) continue;
-    if (!full_.contains(range.stream().connection)) {
-      watches_.flush(range.stream().connection);
-      step(std::move(range));
-      break;
-    }
-    postpone(range);
-  }
-  if (postponed_.empty() || ranges_.size() == kLongRangesMax) return;
-  confirmed_.push_back(std::move(postponed_.front()));
-  postponed_.pop_front();
-}
-
-void EtcdReads::postpone(const EtcdRange& range) {
-  postponed_.push_back({range.stream(), EtcdMethod::kRange, range.request().SerializeAsString()});
 }
 
 void EtcdReads::answer_leader(const EtcdStream& stream, const state::EtcdBody& range,
@@ -360,7 +419,7 @@ void EtcdReads::keep_alive(const Read& read) {
   response.set_id(read.asked_lease.value());
   if (session != nullptr && state::is_lease(*session)) {
     response.set_ttl(state::lifetime_ms(*session) / 1000);
-    renewals_[read.lease] = {read.stream.connection, now_.monotonic_ms()};
+    note_renewal(read.lease, read.stream.connection);
   }
   answers_.tell(read.stream, std::move(response));
   calls_.answered(read.stream);

@@ -4,21 +4,24 @@
 // answered. A read therefore waits until the leader has confirmed what is committed, unless it is
 // serializable. All reads of a turn share one confirmation. Only the leader knows when a lease
 // expires, so renewals travel with that confirmation.
+//
+// Renewals are answered first. Clients take turns with their other reads, and again with those that
+// turn out to be long.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "proto/base/moment.h"
+#include "server/fairness/fair_queue.h"
 #include "server/replica/etcd/call_table.h"
 #include "server/replica/etcd/elections.h"
+#include "server/replica/etcd/long_jobs.h"
 #include "server/replica/etcd/range.h"
 #include "server/replica/etcd/range_cache.h"
 #include "server/replica/etcd/range_streams.h"
@@ -31,6 +34,7 @@ namespace topod::replica {
 struct LeaseRenewal {
   ConnectionId connection;
   int64_t monotonic_ms = 0;
+  LastUser user;
 };
 
 class EtcdReads {
@@ -45,6 +49,8 @@ class EtcdReads {
             SessionId lease = {});
   // Serves Range and RangeStream.
   void range(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
+  // Serves a transaction without writes. Every transaction is executed in one piece.
+  void read_txn(const EtcdStream& stream, std::string_view bytes, bool is_heavy);
   // Serves Leader and Observe of the Election service.
   void read_leader(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
   void compact(const EtcdStream& stream, std::string_view bytes, bool is_confirmed);
@@ -56,6 +62,7 @@ class EtcdReads {
   // The reads of a full connection wait until its client has taken the earlier responses.
   void set_full(ConnectionId id, bool is_full);
   void release(const EtcdStream& stream, const EtcdCall& call);
+  void closed(ConnectionId id);
   // Drops all queued reads. The caller ends their calls.
   void clear();
 
@@ -63,6 +70,7 @@ class EtcdReads {
   void applied(const state::Effects& effects);
   void state_replaced();
   void tick();
+  void begin_turn();
 
   // ---- confirmation by the leader ------------------------------------------------------------
   // Asks for the confirmation of the reads that have arrived in this turn.
@@ -86,7 +94,10 @@ class EtcdReads {
   }
   // Returns the heaviest read-only transaction since the last call.
   [[nodiscard]] HeaviestEntry take_heaviest_txn() { return std::exchange(heaviest_txn_, {}); }
-  [[nodiscard]] std::map<SessionId, LeaseRenewal>& renewals() { return renewals_; }
+  // Records that this connection has granted or renewed the lease now.
+  void note_renewal(SessionId lease, ConnectionId id) {
+    renewals_[lease] = {id, now_.monotonic_ms(), calls_.connections.find(id)->user()};
+  }
   [[nodiscard]] const std::map<SessionId, LeaseRenewal>& renewals() const { return renewals_; }
 
  private:
@@ -98,18 +109,28 @@ class EtcdReads {
     SessionId asked_lease = {};              // differs from `lease` if the client may not see it
     int64_t left_ms = -1;                    // the lease's remaining time, or -1 if unknown
     std::optional<int64_t> renewed_ms = {};  // when the leader confirmed the renewal
+    bool is_heavy = false;                   // only a transaction is known to be so in advance
+  };
+  // A long range or a heavy transaction.
+  struct Job {
+    Read read;
+    std::optional<EtcdRange> range = {};  // set once the range has begun
   };
 
   void ask(uint64_t number, const std::vector<Read>& reads);
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
   void release_renewals();
-  void execute(const Read& read);
-  void begin_range(const EtcdStream& stream, etcd::RangeRequest request);
-  // Builds one piece of the response. A long range continues in a later turn.
-  void step(EtcdRange range);
-  void resume_one_range();
-  // Discards the partial response, and queues the range to start again.
-  void postpone(const EtcdRange& range);
+  void execute_confirmed();
+  // Executes a read, or queues it as a job.
+  void execute(Read read);
+  void execute_txn(const Read& read);
+  [[nodiscard]] bool resume_job();
+  [[nodiscard]] bool is_resting() const;
+  // Begins or continues a range. Returns false if it must continue in a later turn.
+  [[nodiscard]] bool step(Job& job, size_t work_bytes);
+  // Returns nothing if the range has been answered from the cache, or refused.
+  [[nodiscard]] std::optional<EtcdRange> begin_range(const Read& read);
+  void answer_range(const EtcdRange& range, state::EtcdBody body);
   void answer_leader(const EtcdStream& stream, const state::EtcdBody& range, Zxid revision);
   void keep_alive(const Read& read);
   void show_lease(const Read& read);
@@ -125,15 +146,17 @@ class EtcdReads {
   EtcdRangeCache cache_{parts_.config, parts_.state};
   EtcdObservers observers_{watches_, answers_};
 
-  // A read passes through these queues in this order. Only long ranges reach the last two.
+  // A read passes through these queues in this order, and may skip the last two.
   std::vector<Read> gathered_;                   // arrived in this turn
   std::map<uint64_t, std::vector<Read>> asked_;  // by the number of their confirmation
-  std::deque<Read> confirmed_;                   // ready to be executed
-  std::deque<EtcdRange> ranges_;                 // partly executed
-  std::deque<Read> postponed_;                   // waiting for a place in `ranges_`
+  std::vector<Read> confirmed_;                  // confirmed in this turn
+  fairness::FairQueue<Read> backlog_;            // beyond a turn's budget, or of a full connection
+  LongJobs<Job> jobs_;
 
+  bool has_resumed_job_ = false;    // in this turn
+  bool has_run_heavy_txn_ = false;  // in this turn
+  std::optional<int64_t> rests_since_us_;
   uint64_t last_number_ = kEtcdNumbers;
-  std::set<ConnectionId> full_;
   std::map<SessionId, LeaseRenewal> renewals_;
   HeaviestEntry heaviest_txn_;
 };

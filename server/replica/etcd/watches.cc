@@ -143,6 +143,10 @@ std::optional<etcd::Refusal> EtcdWatches::why_too_many(ConnectionId id) const {
   const Held held = found == counts_.end() ? Held{} : found->second;
   if (held.watches >= limit) return kTooManyWatches;
   if (held.bytes >= config_.memory.watch_bytes) return kWatchesNeedMemory;
+  if (Tenant* const tenant = connections_.find(id)->tenant) {
+    tenant->set_watch_bytes(id, held.bytes);
+    if (!tenant->admits_watch()) return kWatchesNeedMemory;
+  }
   return std::nullopt;
 }
 

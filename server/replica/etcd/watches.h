@@ -114,6 +114,10 @@ class EtcdWatches {
   [[nodiscard]] const EtcdHistory& history() const { return history_; }
   // Returns the approximate memory of the watches themselves.
   [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
+  [[nodiscard]] size_t memory_bytes_of(ConnectionId id) const {
+    const auto found = counts_.find(id);
+    return found == counts_.end() ? 0 : found->second.bytes;
+  }
   // Returns the memory of the queued events, without their long values.
   [[nodiscard]] size_t queued_memory_bytes() const { return feeds_.memory_bytes(); }
   // Returns the memory of the long values and responses that only clients are still holding.

@@ -9,9 +9,8 @@
 namespace topod::replica {
 
 namespace {
-constexpr size_t kLongChecksMax = 4;
-// The keys of a request are counted so far when it arrives, and the rest in later turns.
-constexpr size_t kFirstCheckWorkBytes = limits::kTurnWorkBytes / 8;
+// A read-only transaction of this much work takes about a millisecond.
+constexpr uint64_t kHeavyReadWork = 256;
 constexpr etcd::Refusal kLargeTxnNeedsLevel5{
     etcd::kInvalidArgument,
     "too many operations in txn request: more than 128 need featureLevelMax=5 in the "
@@ -35,7 +34,7 @@ void EtcdWrites::put_if_sound(const EtcdStream& stream, state::EtcdWrite op,
   if (const auto objection = known ? known : state::objection_to_depth(request)) {
     calls_.refuse(stream, *objection);
   } else {
-    write(stream, op, bytes, false, deep_key_bytes(request));
+    write(stream, op, bytes, {.deep_bytes = deep_key_bytes(request)});
   }
 }
 
@@ -49,7 +48,7 @@ void EtcdWrites::delete_range(const EtcdStream& stream, std::string_view bytes) 
               .check = state::EtcdSizeCheck(
                   parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
               .op = state::EtcdWrite::kDeleteRange,
-              .makes_space = true},
+              .needs = {.makes_space = true}},
              bytes);
 }
 
@@ -75,8 +74,9 @@ void EtcdWrites::txn(const EtcdStream& stream, std::string_view bytes) {
                   parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
               .op = state::EtcdWrite::kTxn,
               .is_read_only = is_read_only,
-              .makes_space = state::only_deletes(*request),
-              .deep_bytes = deep_key_bytes(*request)},
+              .needs = {.makes_space = state::only_deletes(*request),
+                        .deep_bytes = deep_key_bytes(*request),
+                        .work = static_cast<uint64_t>(std::max(operations - 1, 0))}},
              bytes);
 }
 
@@ -93,12 +93,12 @@ void EtcdWrites::grant(const EtcdStream& stream, std::string_view bytes) {
     calls_.refuse(stream, *objection);
   } else {
     request->set_ttl(std::max(request->ttl(), state::kLeaseSecondsMin));
-    write(stream, state::EtcdWrite::kLeaseGrant, request->SerializeAsString(), false);
+    write(stream, state::EtcdWrite::kLeaseGrant, request->SerializeAsString(), {});
   }
 }
 
 void EtcdWrites::revoke(const EtcdStream& stream, std::string_view bytes) {
-  write(stream, state::EtcdWrite::kLeaseRevoke, bytes, true);
+  write(stream, state::EtcdWrite::kLeaseRevoke, bytes, {.makes_space = true});
 }
 
 void EtcdWrites::lock(const EtcdStream& stream, std::string_view bytes) {
@@ -137,42 +137,49 @@ void EtcdWrites::resign(const EtcdStream& stream, std::string_view bytes) {
 // ---- admission and forwarding -------------------------------------------------------------------
 
 void EtcdWrites::check_size(Unchecked request, std::string_view bytes) {
-  if (step_check(request, bytes, kFirstCheckWorkBytes)) return;
+  if (step_check(request, bytes, kFirstStepBytes)) return;
+  Connection& connection = *calls_.connections.find(request.stream.connection);
   request.message = bytes;
   unchecked_bytes_ += bytes.size();
-  ++calls_.connections.find(request.stream.connection)->etcd_writes;
-  unchecked_.push_back(std::move(request));
+  ++connection.etcd_writes;
+  connection.etcd_write_bytes += bytes.size();
+  unchecked_.add(connection.requester(), std::move(request));
 }
 
 bool EtcdWrites::step_check(Unchecked& request, std::string_view bytes, size_t work_bytes) {
   const auto has_passed = request.check.step(work_bytes);
   if (!has_passed) {
     calls_.refuse(request.stream, has_passed.error());
-  } else if (!*has_passed) {
-    return false;
-  } else if (request.is_read_only) {
-    reads_.wait(request.stream, EtcdMethod::kTxn, bytes);
+    return true;
+  }
+  if (!*has_passed) return false;
+  request.needs.work += request.check.work();
+  if (request.is_read_only) {
+    reads_.read_txn(request.stream, bytes, request.check.work() >= kHeavyReadWork);
   } else {
-    write(request.stream, request.op, bytes, request.makes_space, request.deep_bytes);
+    write(request.stream, request.op, bytes, request.needs);
   }
   return true;
 }
 
-// The requests take turns, so that a short count does not wait for the end of a long one.
-bool EtcdWrites::resume_one_check() {
+bool EtcdWrites::resume_check() {
   if (unchecked_.empty()) return false;
-  Unchecked request = std::move(unchecked_.front());
-  unchecked_.pop_front();
-  if (!calls_.contains(request.stream) ||
-      step_check(request, request.message, limits::kTurnWorkBytes)) {
-    unchecked_bytes_ -= request.message.size();
-    uncount(request.stream.connection);
+  if (std::exchange(has_checked_, true)) return true;
+  auto next = unchecked_.take([](ConnectionId) { return true; });
+  if (!next) return true;
+  Unchecked& request = next->item;
+  if (calls_.contains(request.stream) && !step_check(request, request.message, kJobStepBytes)) {
+    unchecked_.put_back(std::move(*next));
     return true;
   }
-  // Only the first few are counted at the same time, because each count takes memory.
-  const auto place = static_cast<ptrdiff_t>(std::min(unchecked_.size(), kLongChecksMax - 1));
-  unchecked_.insert(unchecked_.begin() + place, std::move(request));
+  unchecked_.ended(request.stream.connection);
+  forget_unchecked(request);
   return true;
+}
+
+void EtcdWrites::forget_unchecked(const Unchecked& request) {
+  unchecked_bytes_ -= request.message.size();
+  uncount(request.stream.connection, request.message.size());
 }
 
 std::optional<etcd::Refusal> EtcdWrites::why_not_write(bool makes_space) const {
@@ -191,27 +198,27 @@ bool EtcdWrites::has_memory_for(const Connection& connection, state::EtcdWrite o
     return false;
   }
   const zab::MemorySpace space = parts_.forwarding.memory_space();
-  return space == zab::MemorySpace::kEnough ||
-         reserve_.admits(connection.id, space,
-                         memory_need(parts_.state, op, bytes, connection.is_super));
+  if (connection.has_room(space)) return true;
+  const zab::MemoryNeed need = memory_need(parts_.state, op, bytes, connection.is_super);
+  return connection.has_share_for(need) && reserve_.admits(connection.id, space, need);
 }
 
 void EtcdWrites::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
-                       bool makes_space, size_t deep_bytes) {
-  if (const auto why = why_not_write(makes_space)) {
+                       const Needs& needs) {
+  if (const auto why = why_not_write(needs.makes_space)) {
     calls_.refuse_and_audit(stream, *why, bytes);
     return;
   }
   Connection& connection = *calls_.connections.find(stream.connection);
   if (connection.is_restricted) return calls_.refuse_and_audit(stream, etcd::kDenied, bytes);
-  if (!has_memory_for(connection, op, bytes, deep_bytes)) {
+  if (!has_memory_for(connection, op, bytes, needs.deep_bytes)) {
     return calls_.refuse_and_audit(stream, etcd::kNoSpace, bytes);
   }
   reserve_.submitted(connection.id, parts_.forwarding.memory_space());
   ++connection.etcd_writes;
-  connection.etcd_write_bytes += bytes.size() + deep_bytes;
+  const size_t held_bytes = bytes.size() + needs.deep_bytes;
+  connection.etcd_write_bytes += held_bytes;
   entry_.clear_time_ms();
-  const uint64_t number = parts_.forwarding.number(entry_);
   entry::ClientWrite& write = *entry_.mutable_etcd_write();
   write.Clear();  // it keeps its memory, which that of the entry would free
   write.set_connection(stream.connection.value());
@@ -219,19 +226,16 @@ void EtcdWrites::write(const EtcdStream& stream, state::EtcdWrite op, std::strin
   write.mutable_body()->assign(bytes);
   connection.copy_ids_to(write);
   write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
-  write.set_enforce_quota(parts_.config.enforce_quota);
-  writes_[number] = {stream, bytes.size() + deep_bytes, now_.monotonic_us};
-  write_bytes_ += bytes.size() + deep_bytes;
-  calls_.at(stream).write = number;
-  parts_.forwarding.submit(entry_, ConnectionId(kEtcdNumbers | number), now_);
+  write.set_enforce_quota(connection.is_bound_by_quotas(parts_.config));
+  const Forwarding::Ticket ticket = parts_.forwarding.submit(
+      entry_, connection.requester(), now_, Forwarding::work_of(held_bytes) + needs.work);
+  writes_[ticket] = {stream, held_bytes, now_.monotonic_us};
+  write_bytes_ += held_bytes;
+  calls_.at(stream).write = ticket;
 }
 
-bool EtcdWrites::waits_for(ConnectionId name) const {
-  return (name.value() & kEtcdNumbers) != 0 && writes_.contains(name.value() & ~kEtcdNumbers);
-}
-
-void EtcdWrites::forget_write(uint64_t number) {
-  const auto write = writes_.find(number);
+void EtcdWrites::forget_write(Forwarding::Ticket ticket) {
+  const auto write = writes_.find(ticket);
   write_bytes_ -= write->second.bytes;
   uncount(write->second.stream.connection, write->second.bytes);
   writes_.erase(write);
@@ -246,14 +250,20 @@ void EtcdWrites::uncount(ConnectionId id, size_t bytes) {
 
 void EtcdWrites::release(const EtcdStream& stream, const EtcdCall& call) {
   if (waits_in_queue(call.method)) locks_.give_up(stream, now_);
-  if (call.write != 0) forget_write(call.write);
+  if (call.write == 0) return;
+  parts_.forwarding.withdraw(stream.connection, call.write);
+  forget_write(call.write);
+}
+
+void EtcdWrites::closed(ConnectionId id) {
+  reserve_.closed(id);
+  parts_.forwarding.connection_closed(id);
+  for (const Unchecked& request : unchecked_.remove(id)) forget_unchecked(request);
 }
 
 void EtcdWrites::clear() {
   while (!writes_.empty()) calls_.end(writes_.begin()->second.stream, etcd::kTimedOut.status());
-  for (const Unchecked& request : unchecked_) uncount(request.stream.connection);
-  unchecked_.clear();
-  unchecked_bytes_ = 0;
+  for (const Unchecked& request : unchecked_.clear()) forget_unchecked(request);
 }
 
 // ---- responses ----------------------------------------------------------------------------------
@@ -266,7 +276,7 @@ void EtcdWrites::applied(const entry::Entry& entry, const state::Effects& effect
 
 void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& effects) {
   if (!parts_.forwarding.is_ours(entry.origin())) return;
-  const auto found = writes_.find(entry.origin().forward_number());
+  const auto found = writes_.find(parts_.forwarding.evaluated_ticket());
   const auto op = static_cast<state::EtcdWrite>(entry.etcd_write().op());
   const bool is_queued = effects.etcd_code == 0 &&
                          (op == state::EtcdWrite::kLock || op == state::EtcdWrite::kCampaign);
@@ -287,9 +297,7 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
     return grant(stream, entry.etcd_write().body());
   }
   writes_us_.add(took_us);
-  if (effects.session != SessionId{}) {
-    reads_.renewals()[effects.session] = {stream.connection, now_.monotonic_ms()};
-  }
+  if (effects.session != SessionId{}) reads_.note_renewal(effects.session, stream.connection);
   reserve_.charge(stream.connection);
   Usage& usage = connection.usage;
   usage.slowest_us.note(usage_op_of(call.method), took_us);

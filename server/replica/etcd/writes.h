@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -15,6 +14,7 @@
 #include "proto/entry.pb.h"
 #include "server/replica/etcd/call_table.h"
 #include "server/replica/etcd/locks.h"
+#include "server/replica/etcd/long_jobs.h"
 #include "server/replica/etcd/reads.h"
 #include "server/replica/memory_reserve.h"
 #include "server/state/etcd/requests.h"
@@ -47,12 +47,13 @@ class EtcdWrites {
   void resign(const EtcdStream& stream, std::string_view bytes);
 
   // ---- progress ------------------------------------------------------------------------------
-  // Counts the keys of one large request for a turn's work. Returns false if there is none.
-  [[nodiscard]] bool resume_one_check();
+  void begin_turn() { has_checked_ = false; }
+  // Counts more keys of one large request, once in each turn. Returns false if there is none.
+  [[nodiscard]] bool resume_check();
   // Answers the write of this entry, and the locks that the entry has decided.
   void applied(const entry::Entry& entry, const state::Effects& effects);
   void release(const EtcdStream& stream, const EtcdCall& call);
-  void closed(ConnectionId id) { reserve_.closed(id); }
+  void closed(ConnectionId id);
   // Ends the forwarded writes with a timeout, because they may still be applied. Drops the requests
   // that are being counted; the caller ends their calls.
   void clear();
@@ -62,23 +63,27 @@ class EtcdWrites {
 
   // Returns the reason why every write, or every write that frees no space, is refused now.
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
-  // Whether a client still waits for the write that `Forwarding` knows by this name.
-  [[nodiscard]] bool waits_for(ConnectionId name) const;
+  // Whether a client still waits for this write.
+  [[nodiscard]] bool waits_for(Forwarding::Ticket write) const { return writes_.contains(write); }
   [[nodiscard]] bool has_unchecked() const { return !unchecked_.empty(); }
-  [[nodiscard]] size_t unchecked_bytes() const { return unchecked_bytes_; }
   [[nodiscard]] size_t outstanding() const { return writes_.size() + unchecked_.size(); }
   [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_ + unchecked_bytes_; }
   [[nodiscard]] const Histogram& latencies_us() const { return writes_us_; }
 
  private:
+  // What a write needs besides the bytes of its request.
+  struct Needs {
+    bool makes_space = false;
+    size_t deep_bytes = 0;  // see `deep_key_bytes`
+    uint64_t work = 0;      // in small writes
+  };
   // A delete range or transaction whose keys are being counted.
   struct Unchecked {
     EtcdStream stream;
     state::EtcdSizeCheck check;
     state::EtcdWrite op;
     bool is_read_only = false;
-    bool makes_space = false;
-    size_t deep_bytes = 0;
+    Needs needs;
     std::string message = {};
   };
   struct Write {
@@ -98,13 +103,14 @@ class EtcdWrites {
   [[nodiscard]] bool has_memory_for(const Connection& connection, state::EtcdWrite op,
                                     std::string_view bytes, size_t deep_bytes) const;
   void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
-             bool makes_space, size_t deep_bytes = 0);
+             const Needs& needs);
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void answer_as_leader(const EtcdStream& stream, EtcdMethod method, const std::string& txn);
   void answer_locks();
-  void forget_write(uint64_t number);
+  void forget_write(Forwarding::Ticket ticket);
+  void forget_unchecked(const Unchecked& request);
   // Subtracts one outstanding request from the counters of its connection.
-  void uncount(ConnectionId id, size_t bytes = 0);
+  void uncount(ConnectionId id, size_t bytes);
 
   const EtcdParts parts_;
   EtcdCallTable& calls_;
@@ -114,10 +120,11 @@ class EtcdWrites {
   const Moment& now_;
   EtcdLocks locks_{parts_.state, parts_.forwarding};
   MemoryReserve reserve_{parts_.config};
-  std::deque<Unchecked> unchecked_;
+  LongJobs<Unchecked> unchecked_;
+  bool has_checked_ = false;  // in this turn
   size_t unchecked_bytes_ = 0;
-  std::map<uint64_t, Write> writes_;  // by their forward numbers
-  size_t write_bytes_ = 0;            // includes `deep_key_bytes`
+  std::map<Forwarding::Ticket, Write> writes_;
+  size_t write_bytes_ = 0;  // includes `deep_key_bytes`
   Histogram writes_us_;
   bool is_hold_over_ = false;
   uint64_t confined_grants_ = 0;  // makes the ids of their leases differ

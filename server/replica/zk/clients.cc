@@ -20,6 +20,8 @@ namespace {
 // One unit of the work meter finds so many watchers, or queues an event for so many.
 constexpr size_t kFiredWatchesPerUnit = 512;
 constexpr size_t kQueuedEventsPerUnit = 16;
+// The work of a multi is estimated as if each of its operations had this size.
+constexpr size_t kMultiPartBytes = 128;
 
 // Requests that may change what those behind them are allowed to do, or end the connection. A
 // `reconfig` is answered some time after its evaluation, and answers keep their order.
@@ -35,7 +37,7 @@ void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, st
   write.mutable_body()->assign(body);  // `set_body` would allocate a copy first
   connection.copy_ids_to(write);
   write.set_skip_acl(config.skip_acl || connection.is_super);
-  write.set_enforce_quota(config.enforce_quota);
+  write.set_enforce_quota(connection.is_bound_by_quotas(config));
   write.set_ttl_enabled(config.ttl_nodes_enabled);
   if (op != OpCode::kReconfig) return;
   write.set_reconfig_enabled(config.reconfig_enabled.value_or(false));
@@ -64,15 +66,16 @@ void Clients::open(ConnectionId id, std::string_view address, uint16_t port,
   connection.port = port;
   connection.fresh_secret = fresh_secret;
   connection.ids.push_back({std::string(state::kSchemeIp), connection.address});
+  connection.client = client_of(state::kSchemeIp, address);
   const auto& required = config_.required_schemes;
   connection.is_authenticated_enough =
       required.empty() ||
       std::find(required.begin(), required.end(), state::kSchemeIp) != required.end();
   connection.opened_ms = now.monotonic_ms();
-  connection.stats.established_wall_ms = now.wall_ms;
+  connection.connected_wall_ms = connection.stats.established_wall_ms = now.wall_ms;
 }
 
-void Clients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
+void Clients::proved(ConnectionId id, std::vector<state::AuthId> ids, Tenants& tenants) {
   Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
   // Who is super and nothing else has come by the operator's socket.
@@ -80,6 +83,7 @@ void Clients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
   if (!connection->add_ids(std::move(ids), config_.required_schemes)) {
     replies_.close(*connection, CloseReason::kAuthenticationFailed);
   }
+  connection->join(tenants);
 }
 
 void Clients::frame(ConnectionId id, std::string_view bytes, Moment now) {
@@ -114,6 +118,9 @@ void Clients::closed(ConnectionId id) {
     waiting_syncs_.erase(request.sync_number);
   sessions_.connection_closed(*connection);
   handler_.reserve().closed(id);
+  forwarding_.connection_closed(id);
+  long_requests_.remove(id);
+  if (connection->tenant != nullptr) connection->tenant->connection_closed(id);
   connections_.remove(id);
 }
 
@@ -170,8 +177,7 @@ void Clients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects
 }
 
 void Clients::answer_write(const entry::Entry& entry, const state::Effects& effects) {
-  const entry::Origin& origin = entry.origin();
-  if (effects.ignored || !forwarding_.is_ours(origin)) return;
+  if (effects.ignored || !forwarding_.is_ours(entry.origin())) return;
   const uint64_t id =
       entry.has_write() ? entry.write().connection() : entry.close_session().connection();
   Connection* connection = connections_.find(ConnectionId(id));
@@ -180,7 +186,7 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
   // behind it: so this one is at the front.
   CHECK(!connection->pending.empty());
   const PendingRequest& front = connection->pending.front();
-  CHECK(front.forward_number == origin.forward_number());
+  CHECK(front.ticket == forwarding_.evaluated_ticket());
   if (effects.error == ErrorCode::kSessionMoved) {
     replies_.close(*connection, CloseReason::kSessionMoved);
     return;
@@ -486,7 +492,6 @@ void Clients::wait(Connection& connection, const RequestHeader& header, std::str
 
 void Clients::forward(Connection& connection, PendingRequest& request, std::string_view body) {
   entry_.Clear();
-  request.forward_number = forwarding_.number(entry_);
   if (request.op == OpCode::kCloseSession) {
     entry::CloseSession* close_session = entry_.mutable_close_session();
     close_session->set_session(connection.session.value());
@@ -496,7 +501,9 @@ void Clients::forward(Connection& connection, PendingRequest& request, std::stri
     fill(*entry_.mutable_write(), connection, request.op, body, config_);
   }
   handler_.reserve().submitted(connection.id, forwarding_.memory_space());
-  forwarding_.submit(entry_, connection.id, now_);
+  const uint64_t work = request.op == OpCode::kMulti ? 1 + body.size() / kMultiPartBytes
+                                                     : Forwarding::work_of(body.size());
+  request.ticket = forwarding_.submit(entry_, connection.requester(), now_, work);
 }
 
 // Answers can only be held back while no write behind them is in the log: once that is applied,
@@ -517,7 +524,7 @@ void Clients::advance(Connection& connection) {
   if (connection.holds_answers || connection.waits_for_turn) return;
   while (!connection.pending.empty() && connection.phase == Connection::Phase::kLive) {
     PendingRequest& front = connection.pending.front();
-    if (front.forward_number != 0) break;
+    if (front.ticket != 0) break;
     if (must_hold_answers(connection)) {
       connection.holds_answers = true;
       connection.has_barrier = true;
@@ -550,6 +557,7 @@ void Clients::advance(Connection& connection) {
     if ((route == Route::kTurn && may_hold_answers(connection)) ||
         (route == Route::kPieces && !read_piece(connection, front.op, body)) ||
         (route == Route::kParts && !handler_.set_some_watches(connection, front))) {
+      connection.waits_for_pieces = route == Route::kPieces;
       wait_for_turn(connection);
       return;
     }
@@ -575,7 +583,7 @@ void Clients::release_barrier(Connection& connection) {
       connection.has_barrier = true;
       return;
     }
-    if (request.forward_number != 0 || !is_write(request.op)) continue;
+    if (request.ticket != 0 || !is_write(request.op)) continue;
     if (connection.close_requested) return;
     const std::string_view body = std::string_view(request.frame).substr(kRequestHeaderBytes);
     if (!handler_.may_forward(connection, request.op, body)) {
@@ -591,31 +599,41 @@ void Clients::release_barrier(Connection& connection) {
 void Clients::wait_for_turn(Connection& connection) {
   connection.waits_for_turn = true;
   connection.has_barrier = true;
-  queue_.push_back(connection.id);
+  long_requests_.add(connection.requester());
 }
 
-// True: the reply is ready. One reply is made at a time, because its pieces take memory.
+// One reply is made in pieces at a time, because they take memory.
+bool Clients::may_read_piece(ConnectionId id) const {
+  const Connection* const reader = connections_.find(handler_.piece_reader());
+  return reader == nullptr || reader->id == id || !reader->waits_for_turn;
+}
+
+// Returns true if the reply is ready.
 bool Clients::read_piece(Connection& connection, OpCode op, std::string_view body) {
-  const Connection* const other = connections_.find(handler_.piece_reader());
-  if (other != nullptr && other != &connection && other->waits_for_turn) return false;
-  return handler_.read_piece(connection, op, body);
+  return may_read_piece(connection.id) && handler_.read_piece(connection, op, body);
 }
 
 bool Clients::resume_long_requests(Moment now) {
-  if (queue_.empty()) handler_.forget_pieces();  // their connection may have closed
-  handler_.work().begin_turn();
+  if (long_requests_.empty()) handler_.forget_pieces();  // their connection may have closed
+  TurnWork& work = handler_.work();
+  work.begin_turn();
   const bool frees_watches = watches_.free_closed();
-  if (queue_.empty()) return frees_watches;
+  if (long_requests_.empty()) return frees_watches;
   now_ = now;
-  while (!queue_.empty() && handler_.work().has_room()) {
-    Connection* connection = connections_.find(queue_.front());
-    queue_.pop_front();
-    if (connection == nullptr) continue;
-    connection->waits_for_turn = false;
-    advance(*connection);
+  const auto may_go = [this](const fairness::Requester& one) {
+    return !connections_.find(one.connection)->waits_for_pieces || may_read_piece(one.connection);
+  };
+  while (work.has_room()) {
+    const auto next = long_requests_.take_if(may_go);
+    if (!next) break;
+    Connection& connection = *connections_.find(next->connection);
+    connection.waits_for_turn = false;
+    const uint64_t done_bytes = work.done_bytes();
+    advance(connection);
+    long_requests_.charge(next->connection, (work.done_bytes() - done_bytes) / 1'024);
   }
   // Otherwise it waits for clients to take their answers.
-  return frees_watches || (!queue_.empty() && handler_.work().answers_fit());
+  return frees_watches || (!long_requests_.empty() && work.answers_fit());
 }
 
 }  // namespace topod::replica

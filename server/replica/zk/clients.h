@@ -2,7 +2,7 @@
 // order, and decides whether each one is answered now, is forwarded to the leader, or waits.
 //
 // Clients rely on this order. Replies follow the order of the requests, except for pings. Writes
-// enter the log as they arrive. A read waits only for the earlier writes of its own connection, and
+// are forwarded as they arrive. A read waits only for the earlier writes of its own connection, and
 // sees none of its later writes. A watch event precedes every reply that shows its change.
 //
 // Pure; one thread.
@@ -20,6 +20,7 @@
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
 #include "proto/records.h"
+#include "server/fairness/fair_order.h"
 #include "server/replica/config.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/forwarding.h"
@@ -47,7 +48,7 @@ class Clients {
   void open(ConnectionId id, std::string_view address, uint16_t port,
             const state::Secret& fresh_secret, Moment now);
   // Adds the identities that the client has proved before its first frame.
-  void proved(ConnectionId id, std::vector<state::AuthId> ids);
+  void proved(ConnectionId id, std::vector<state::AuthId> ids, Tenants& tenants);
   // The client itself speaks TLS.
   void secured(ConnectionId id) { connections_.find(id)->is_secure = true; }
   // A frame has arrived. `bytes` need only live until this function returns.
@@ -81,6 +82,8 @@ class Clients {
   void tick_locally(Moment now);
   // The server has stopped leading or following, so its last reports of activity may be lost.
   void leader_lost();
+  // Closes the sessions that a revoked client has left at this server.
+  void close_sessions_of(const RevokedClient& revoked) { sessions_.close_sessions_of(revoked); }
   void close_all(CloseReason reason);
   // Begins or ends read-only mode, in which clients that allow it read without a leader. The end of
   // the mode closes their connections.
@@ -173,6 +176,7 @@ class Clients {
             Moment now);
   void forward(Connection& connection, PendingRequest& request, std::string_view body);
   void wait_for_turn(Connection& connection);
+  [[nodiscard]] bool may_read_piece(ConnectionId id) const;
   [[nodiscard]] bool read_piece(Connection& connection, OpCode op, std::string_view body);
   void advance(Connection& connection);
   void release_barrier(Connection& connection);
@@ -196,7 +200,7 @@ class Clients {
   std::map<uint64_t, ConnectionId> waiting_syncs_;
   uint64_t sync_number_ = 0;
   std::deque<UnconfirmedAnswer> unconfirmed_;
-  std::deque<ConnectionId> queue_;     // connections whose first request takes long
+  fairness::FairOrder long_requests_;  // connections whose first request takes long
   std::optional<Zxid> first_members_;  // the ensemble's first configuration, until it is confirmed
   std::vector<ConnectionId> early_;    // connections whose reconfig waits for `first_members_`
   Outstanding outstanding_;

@@ -96,8 +96,9 @@ void RequestHandler::execute(Connection& connection, const RequestHeader& header
 void RequestHandler::deny(Connection& connection, const PendingRequest& request,
                           std::string_view body) {
   if (is_write(request.op)) refuse(connection, request.op, body, ErrorCode::kNoAuth);
-  connection.usage.deny(static_cast<int32_t>(request.op), body);
-  replies_.answer(connection, request, ErrorCode::kNoAuth, {});
+  const ErrorCode error = Confinement::error_for(request.op, body);
+  if (error == ErrorCode::kNoAuth) connection.usage.deny(static_cast<int32_t>(request.op), body);
+  replies_.answer(connection, request, error, {});
 }
 
 // Appends the reply's body to `out`, or puts it into `long_answer_`.
@@ -194,12 +195,16 @@ bool RequestHandler::is_forbidden(const Connection& connection, OpCode write) co
 bool RequestHandler::has_memory_for(const Connection& connection, OpCode write,
                                     std::string_view body) const {
   const zab::MemorySpace space = forwarding_.memory_space();
-  return space == zab::MemorySpace::kEnough ||
-         reserve_.admits(connection.id, space,
-                         memory_need(state_.tree, write, body, connection.is_super));
+  if (connection.has_room(space)) return true;
+  const zab::MemoryNeed need = memory_need(state_.tree, write, body, connection.is_super);
+  return connection.has_share_for(need) && reserve_.admits(connection.id, space, need);
 }
 
 uint32_t RequestHandler::watch_limit_of(const Connection& connection) const {
+  if (connection.tenant != nullptr) {
+    connection.tenant->set_watch_bytes(connection.id, watches_.memory_bytes_of(connection.id));
+    if (!connection.tenant->admits_watch()) return state::Watches::kNoNewWatches;
+  }
   const size_t allowed = config_.memory.watch_bytes;
   const bool has_its_share =
       allowed != SIZE_MAX && watches_.memory_bytes_of(connection.id) >= allowed;

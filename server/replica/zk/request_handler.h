@@ -58,7 +58,7 @@ class RequestHandler {
   // The same for a session that only this server knows.
   void execute_locally(Connection& connection, const RequestHeader& header, std::string_view body,
                        int64_t arrived_us);
-  // Answers NoAuth to a request that the confinement of its connection denies.
+  // Answers a request that the confinement of its connection denies.
   void deny(Connection& connection, const PendingRequest& request, std::string_view body);
   // Goes on with a setWatches that is carried out in parts. True: it is answered.
   [[nodiscard]] bool set_some_watches(Connection& connection, const PendingRequest& request);

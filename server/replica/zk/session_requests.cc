@@ -35,7 +35,9 @@ bool SessionRequests::connect(Connection& connection, std::string_view bytes) {
   connection.timeout_ms = granted_timeout_ms(request);
   const SessionId id(request.session);
   const std::string_view password = request.password.value_or(std::string_view{});
-  if (id == SessionId{} && !admits_session(forwarding_.memory_space(), connection.is_super)) {
+  const bool has_memory = admits_session(forwarding_.memory_space(), connection.is_super) &&
+                          (connection.tenant == nullptr || connection.tenant->admits_connection());
+  if (id == SessionId{} && !has_memory) {
     replies_.close(connection, CloseReason::kNoMemory);
     return false;
   }
@@ -104,9 +106,8 @@ bool SessionRequests::ask_to_attach(Connection& connection, SessionId id,
 }
 
 void SessionRequests::submit(Connection& connection) {
-  forwarding_.number(entry_);
   connection.asked_us = now_.monotonic_us;
-  forwarding_.submit(entry_, connection.id, now_);
+  forwarding_.submit(entry_, connection.requester(), now_);
 }
 
 int32_t SessionRequests::granted_timeout_ms(const ConnectRequest& request) const {
@@ -252,20 +253,19 @@ Connection* SessionRequests::created(const entry::Entry& entry, const state::Eff
   if (connection != nullptr && connection->is_local) return upgraded(*connection, effects.session);
   if (connection == nullptr || connection->phase != Connection::Phase::kConnecting) {
     // One that began as a local session is known to its client, who will come back.
-    if (!config_.local_sessions) close_unheard(effects.session, id);
+    // Nobody has heard of any other, so nobody would ever use or close it.
+    if (!config_.local_sessions) close_without_client(effects.session, id);
     return nullptr;
   }
   go_live(*connection, effects.session, effects.timeout_ms, effects.secret);
   return connection;
 }
 
-// The client has given up before it heard of its session: nobody will ever use or close it.
-void SessionRequests::close_unheard(SessionId session, ConnectionId connection) {
+void SessionRequests::close_without_client(SessionId session, ConnectionId connection) {
   entry_.Clear();
   entry::CloseSession* const close_session = entry_.mutable_close_session();
   close_session->set_session(session.value());
   close_session->set_connection(connection.value());
-  forwarding_.number(entry_);
   forwarding_.submit(entry_, kThisServer, now_);
 }
 
@@ -278,7 +278,7 @@ Connection* SessionRequests::attached(const entry::Entry& entry, const state::Ef
     return waits ? find_local(*connection, entry.attach()) : nullptr;
   }
   tracker_.touch(effects.session, effects.timeout_ms, now_);
-  last_peers_.erase(effects.session);
+  forget_peer(effects.session);
   leave(effects.session, effects.previous, entry);
   if (!waits) return nullptr;
   // The attachment is later than all that the client has seen, unless that has been lost: then
@@ -322,7 +322,7 @@ void SessionRequests::close_left(SessionId session, CloseReason reason) {
 void SessionRequests::closed(const state::Effects& effects) {
   if (effects.closed_session == SessionId{}) return;
   tracker_.forget(effects.closed_session);
-  last_peers_.erase(effects.closed_session);
+  forget_peer(effects.closed_session);
   close_left(effects.closed_session, CloseReason::kSessionExpired);
   if (!forwarding_.is_ours(effects.closed_attachment)) return;
   Connection* connection = connections_.find(effects.closed_attachment.connection);
@@ -340,7 +340,31 @@ void SessionRequests::connection_closed(const Connection& connection) {
       session->attachment.connection != connection.id) {
     return;
   }
-  last_peers_[session->id] = {connection.address, connection.port};
+  forget_peer(session->id);
+  last_peers_[session->id] = {connection.address, connection.port, connection.user(),
+                              connection.tenant};
+  if (connection.tenant != nullptr) connection.tenant->count_session();
+}
+
+void SessionRequests::forget_peer(SessionId session) {
+  const auto peer = last_peers_.extract(session);
+  if (peer && peer.mapped().tenant != nullptr) peer.mapped().tenant->forget_session();
+}
+
+void SessionRequests::forget() {
+  while (!last_peers_.empty()) forget_peer(last_peers_.begin()->first);
+  local_.forget_upgraded();
+}
+
+// The entry has no effect on a session that has been resumed meanwhile.
+void SessionRequests::close_sessions_of(const RevokedClient& revoked) {
+  if (!admits(forwarding_.disk_space(), zab::Need::kReserve)) return;
+  for (const auto& [id, peer] : last_peers_) {
+    const state::Session* const session = state_.sessions.find(id);
+    if (session != nullptr && revoked.was(peer.user)) {
+      close_without_client(id, session->attachment.connection);
+    }
+  }
 }
 
 ExpiredSession SessionRequests::describe(const state::Session& session) const {

@@ -68,10 +68,9 @@ class SessionRequests {
   // What the log is to say if this session expires now.
   [[nodiscard]] ExpiredSession describe(const state::Session& session) const;
   // This server may have missed what became of its sessions.
-  void forget() {
-    last_peers_.clear();
-    local_.forget_upgraded();
-  }
+  void forget();
+  // Closes the disconnected sessions that a revoked client has left at this server.
+  void close_sessions_of(const RevokedClient& revoked);
   // Sessions that were connected here and have no connection now.
   [[nodiscard]] size_t disconnected() const { return last_peers_.size(); }
 
@@ -87,7 +86,8 @@ class SessionRequests {
   [[nodiscard]] Connection* find_local(Connection& connection, const entry::Attach& request);
   [[nodiscard]] Connection* upgraded(Connection& connection, SessionId id);
   void refuse_session(Connection& connection);
-  void close_unheard(SessionId session, ConnectionId connection);
+  void close_without_client(SessionId session, ConnectionId connection);
+  void forget_peer(SessionId session);
   // The session has another connection now, by this entry.
   void leave(SessionId session, const state::Attachment& previous, const entry::Entry& entry);
   void close_left(SessionId session, CloseReason reason);
@@ -105,6 +105,8 @@ class SessionRequests {
   struct Peer {
     std::string address;
     uint16_t port = 0;
+    LastUser user;
+    Tenant* tenant = nullptr;
   };
   std::map<SessionId, Peer> last_peers_;    // of sessions that were here and have no connection
   std::map<SessionId, ConnectionId> left_;  // open ones, whose sessions are at other servers

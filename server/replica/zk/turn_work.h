@@ -17,13 +17,15 @@ class TurnWork {
       : answers_(answers), limits_(limits) {}
 
   void begin_turn() {
-    done_before_ = done();
+    done_before_ = done_bytes();
     if (!has_room()) answers_.forget_unneeded();
   }
   // Other work than to encode answers, in bytes that would take as long.
   void add(uint64_t bytes) { other_ += bytes; }
+  // Returns all work since the start.
+  [[nodiscard]] uint64_t done_bytes() const { return answers_.encoded_bytes() + other_; }
   [[nodiscard]] bool has_room() const {
-    return done() - done_before_ < limits::kTurnWorkBytes && answers_fit();
+    return done_bytes() - done_before_ < limits::kTurnWorkBytes && answers_fit();
   }
   // Otherwise clients have to take their answers first.
   [[nodiscard]] bool answers_fit() const {
@@ -38,8 +40,6 @@ class TurnWork {
  private:
   // Long answers that nobody has asked for in this time are no longer remembered.
   static constexpr int64_t kForgetMs = 1'000;
-
-  [[nodiscard]] uint64_t done() const { return answers_.encoded_bytes() + other_; }
 
   state::LongAnswers& answers_;
   const ReplicaLimits& limits_;

@@ -11,6 +11,9 @@ namespace {
 // The undo journal, the events and the checkpoint take so much for each deleted znode.
 constexpr uint64_t kDeletedZnodeBytes = 500;
 
+// Reading so many keys takes as long as one small write.
+constexpr uint64_t kReadKeysPerWrite = 32;
+
 // The checkpoint copies each page of the stored tree that it changes into memory.
 constexpr uint64_t kStoredPageBytes = 4'096;
 
@@ -128,8 +131,10 @@ void EtcdSizeCheck::charge_deletion(const Range& range) {
 }
 
 void EtcdSizeCheck::finish_range() {
+  const Range& range = ranges_.back();
+  work_ += (walk_ ? range.counted : range.znodes) / (range.is_deletion ? 1 : kReadKeysPerWrite);
   walk_.reset();
-  znodes_ -= ranges_.back().znodes;
+  znodes_ -= range.znodes;
   ranges_.pop_back();
 }
 

@@ -50,6 +50,8 @@ class EtcdSizeCheck {
 
   // Goes on for about as much work as it is to write so many bytes. True: the request may go on.
   [[nodiscard]] EtcdResult<bool> step(size_t work_bytes);
+  // Estimates the work of evaluating the checked ranges, in small writes. It may be far too high.
+  [[nodiscard]] uint64_t work() const { return work_; }
 
  private:
   struct Range {
@@ -74,7 +76,8 @@ class EtcdSizeCheck {
   uint64_t znodes_ = 0;          // of `ranges_`
   uint64_t counted_ = 0;         // keys, in all ranges
   uint64_t memory_bytes_ = 0;    // for the deletions that were checked so far
-  std::string last_key_;         // of these
+  uint64_t work_ = 0;
+  std::string last_key_;  // of those deletions
   // For each counted key, the ids of the first and the last znode that are deleted with it.
   std::unordered_set<uint64_t> first_ids_;
   std::unordered_set<uint64_t> last_ids_;

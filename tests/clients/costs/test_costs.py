@@ -20,17 +20,17 @@ from .lock_step import TICKS_A_SECOND, Servers
 # Upper bounds for one operation, summed over all members. Keep them about 5 % above the counts.
 BOUNDS = """
 workload              instructions    send receive epoll_wait epoll_ctl   futex   other
-sequential_reads            24_200     1.1     1.1        2.1         0       0       0
-pipelined_reads             11_200   0.017   0.017      0.033         0       0       0
-etcd_list                3_360_000    15.8     1.1        2.1         0       0       0
-watched_writes             871_000    0.54   0.011       0.13         0   0.011   0.011
-etcd_watched_writes        210_000    0.54   0.005       0.14         0   0.011   0.021
+sequential_reads            24_200     1.1     1.1        2.1       1.1       0       0
+pipelined_reads             11_200   0.017   0.017      0.033     0.017       0       0
+etcd_list                3_360_000    15.8     1.1        2.1       1.1       0       0
+watched_writes             871_000    0.54   0.011       0.13     0.016   0.011   0.016
+etcd_watched_writes        210_000    0.54   0.005       0.14     0.011   0.011   0.026
 idle_proxies                34_200     2.1       0        1.1         0   0.027     2.4
-write_at_leader            300_000     7.4     7.4       29.4         0     6.3     6.4
-write_at_follower          334_000     8.4     8.4       33.6         0     6.3     6.3
-pipelined_writes            83_000    0.16    0.15       0.56         0   0.099    0.12
-lock                       750_000    17.9    17.9       69.3         0    12.6    12.6
-etcd_get                   114_000     3.2     3.2       10.5         0       0       0
+write_at_leader            300_000     7.4    13.7       29.4       4.2     6.3     9.5
+write_at_follower          334_000     8.4    15.8       33.6       4.2     6.3     9.5
+pipelined_writes            83_000    0.16    0.28       0.56     0.068   0.099    0.17
+lock                       750_000    17.9    32.6       69.3       9.5    12.6    18.9
+etcd_get                   114_000     3.2     5.3       10.5       1.1       0       0
 """
 # The instructions are those of Debian 12 on x86-64. Other compilers and libraries get more room.
 IS_REFERENCE = (platform.machine() == 'x86_64'

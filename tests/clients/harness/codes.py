@@ -66,6 +66,7 @@ class Err(enum.IntEnum):
     NO_WATCHER = -121
     AUTH_REQUIRED = -124
     QUOTA_EXCEEDED = -125
+    THROTTLED_OP = -127
 
 
 class Xid(enum.IntEnum):

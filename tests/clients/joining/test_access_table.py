@@ -21,7 +21,7 @@ TABLE = """
 zookeeper read key                    .       +          +        +       +       +           +
 zookeeper read /shop                  .       +          +        +       +       -           -
 zookeeper read protected              .       -          -        -       +       -           -
-zookeeper read /zookeeper/config      .       +          +        +       +       -           -
+zookeeper read /zookeeper/config      .       +          +        +       +       +           +
 zookeeper read /zookeeper/clients     .       -          -        -       +       -           -
 zookeeper exists /                    .       +          +        +       +       +           +
 zookeeper list /                      .       +          +        +       +       -           -
@@ -90,6 +90,7 @@ etcd      History                     .       -          -        -       +     
 command   ruok isro srvr              .       +          +        +       +       +           +
 command   mntr conf envi dirs hash    .       +          +        +       +       -           -
 command   cons stat dump lcks past    .       +          +        +       +       -           -
+command   leas                        .       +          +        +       +       -           -
 command   wchs wchc wchp wche gtmk    .       +          +        +       +       -           -
 command   srst crst stmk              .       +          -        -       +       -           -
 

@@ -31,7 +31,8 @@ ODD_INSIDE = [PREFIX + rest for rest in ('/', '//a', '/..', '/../other', '/a/../
                                          '/%%etcd', '/a/')]
 OUTSIDE = [*NEIGHBOURS, *(f'{one}/key' for one in NEIGHBOURS), '/', '', '/new', 'billing',
            'billing/a', '//billing', '/./billing', '/other/../billing', '/billing\0', '/Billing',
-           '/billing.', '/%%etcd/billing', '/zookeeper', '/zookeeper/config', '/zookeeper/deleted',
+           '/billing.', '/%%etcd/billing', '/zookeeper', '/zookeeper/config/x',
+           '/zookeeper/deleted',
            '/zookeeper/quota/billing', '/other/ephemeral', '/other/leased', '\0']
 ROUNDS, REQUESTS_PER_ROUND = 8, 200
 
@@ -433,6 +434,19 @@ class Features(MachinesCase):
                          [('create', '/a', 'failure'), ('delete', '/b', 'failure'),
                           ('setData', '/c', 'failure'), ('leaseRevoke', None, 'failure'),
                           ('create', '/billing', 'success')])
+
+    def test_what_libraries_read_by_themselves_is_no_denial(self):
+        confined = self.serve()
+        self.server.tool('put', '/keeper/api_version', SECRET)
+        with confined.session() as client:
+            self.assertIn(b'server.1=', client.get_data('/zookeeper/config', watch=True)[0])
+            for name in 'feature_flags', 'api_version', 'availability_zone':
+                reply = client.exchange(records.get_data(f'/keeper/{name}'))
+                self.assertEqual((reply.err, reply.body), (Err.NO_NODE, b''))
+            for request in (records.get_data('/keeper'), records.get_children('/zookeeper/config'),
+                            records.set_data('/zookeeper/config', b''),
+                            records.create('/keeper/feature_flags')):
+                self.assertEqual(client.exchange(request).err, Err.NO_AUTH)
 
     def test_a_lease_shows_no_key_that_its_acl_hides(self):
         confined = self.serve()

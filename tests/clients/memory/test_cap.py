@@ -20,7 +20,6 @@ from harness.wire import Closed, WireClient, four_letter
 
 MIB = 1 << 20
 LARGE = b'x' * 100_000
-THROTTLED = -127
 LIMIT_REACHED = 'the memory limit is reached'
 NO_SPACE = 'etcdserver: mvcc: database space exceeded'
 
@@ -377,7 +376,7 @@ class OneServer(MemoryCase):
         watches = (records.exists(f'/{i}-{"w" * 1_000}', watch=True) for i in itertools.count())
         for _ in range(400):
             xids = reader.send_all(list(itertools.islice(watches, 500)))
-            if THROTTLED in [reader.receive_reply(xid).err for xid in xids]:
+            if Err.THROTTLED_OP in [reader.receive_reply(xid).err for xid in xids]:
                 break
         else:
             self.fail('no watch was refused')

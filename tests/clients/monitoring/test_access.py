@@ -15,8 +15,8 @@ from topoctl.tool import DEADLINE
 from .members import METRICS_WITHOUT_LOOP, STATUS_WITHOUT_LOOP, once_loop_answers
 from .test_prometheus import promtool
 
-WORDS = ('conf cons crst dirs dump envi gtmk hash isro lcks mntr past ruok srst srvr stat stmk '
-         'wchc wche wchp wchs').split()
+WORDS = ('conf cons crst dirs dump envi gtmk hash isro lcks leas mntr past ruok srst srvr stat '
+         'stmk wchc wche wchp wchs').split()
 OPEN_WORDS = {'ruok', 'isro', 'srvr', 'mntr'}
 # These are the path, the name and the address of the application.
 PRIVATE = re.compile(r'payroll|treasurer|sid=|address="|/127\.0\.0\.1:\d+\[')
@@ -170,7 +170,7 @@ class WithoutLogin(AccessCase):
                 (digest, None, OPEN_WORDS), (sasl, '*', OPEN_WORDS),
                 (digest, INIT_LIST, OPEN_WORDS),
                 (digest, INIT_LIST + ',conf', OPEN_WORDS | {'conf'}),
-                (sasl, '*,cons', OPEN_WORDS | {'cons', 'lcks'}),
+                (sasl, '*,cons', OPEN_WORDS | {'cons', 'lcks', 'leas'}),
                 (digest, 'stat,mntr', {'stat', 'mntr', 'srvr'}),
                 (digest | {'enforce.auth.schemes': 'ip'}, '*', set(WORDS)), ({}, '*', set(WORDS))):
             config = rule | ({'4lw.commands.whitelist': listed} if listed else {})

@@ -1,15 +1,20 @@
 """An ensemble from `topoctl init`, and the two ways in which a client reaches it."""
 
 import os
+import re
 import select
 import shlex
 import signal
 
 from harness.awaiting import await_that
 from harness.proxy import Proxy
+from joining.certified import Certified
 from joining.machines import MachinesCase
 from joining.test_clients import printed
+from monitoring.test_access import fetch
 from topoctl.tool import DEADLINE
+
+DENIALS = re.compile(r'^topod_denied_requests_total\S* (\S+)$', re.MULTILINE)
 
 
 class EnsembleCase(MachinesCase):
@@ -47,6 +52,14 @@ class EnsembleCase(MachinesCase):
         """The rows of `topoctl status` by address. It reports a dead member in its exit code."""
         rows = self.members[0].tool('status', '-o', 'json', code=None).json
         return {row['address']: row for row in rows}
+
+    def denials(self):
+        """The requests that all members have denied."""
+        reader = Certified.issued(self, self.members[0], 'metrics', '--read-only')
+        pages = (fetch(member.port, '/metrics', reader.context)[1] for member in self.members)
+        counts = [float(count) for page in pages for count in DENIALS.findall(page)]
+        self.assertTrue(counts, 'the metric is missing')
+        return sum(counts)
 
     def leader(self):
         def leading():

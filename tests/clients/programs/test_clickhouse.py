@@ -26,13 +26,21 @@ class Context:
         self.address = f'{name}:'
 
 
-class Tests:
+class WithClickHouse:
 
-    def start_clickhouse(self, hosts, is_secure=False):
+    def start_clickhouse(self, hosts, is_secure=False, root=''):
         nodes = ''.join(NODE.format(*host.split(':'), is_secure) for host in hosts.split(','))
+        nodes += root and f'<root>{root}</root>'
         (self.folder / 'clickhouse.xml').write_text(CONFIG.format(nodes=nodes, folder=self.folder))
         self.clickhouse = Driver(self, [*python_with_chdb(), DRIVERS / 'use_clickhouse.py',
                                         self.folder / 'clickhouse', self.folder / 'clickhouse.xml'])
+
+    def create_tables(self):
+        self.rows, self.next_serial = {}, 0
+        self.clickhouse.ask('CREATE DATABASE shop')
+        for table in TABLES:
+            self.clickhouse.ask(f'CREATE TABLE shop.{table} (key UInt64, value UInt64) '
+                                f"ENGINE = KeeperMap('/{table}') PRIMARY KEY key")
 
     def use_clickhouse(self):
         """Checks all rows, and then inserts, updates and deletes some under the next serial id."""
@@ -50,6 +58,9 @@ class Tests:
         self.rows |= dict.fromkeys(range(serial * 50, serial * 50 + 100), serial)
         del self.rows[serial]
 
+
+class Tests(WithClickHouse):
+
     def start_mirror(self, source, target, *options):
         mirror = self.enterContext(Mirror(Context(source), Context(target), *options,
                                           '--config', self.folder / 'contexts'))
@@ -62,7 +73,6 @@ class Tests:
         self.assertTrue(mirror.end()[0]['equal'])
 
     def test_tables_and_a_serial_counter_move_to_topod_and_back(self):
-        self.rows, self.next_serial = {}, 0
         keeper = self.enterContext(Keeper())
         (self.folder / 'contexts').touch()
         for name, options in (('old', [keeper.address]),
@@ -70,10 +80,7 @@ class Tests:
             run_tool('--config', self.folder / 'contexts', '--servers', *options,
                      'save-context', name)
         self.start_clickhouse(keeper.address)
-        self.clickhouse.ask('CREATE DATABASE shop')
-        for table in TABLES:
-            self.clickhouse.ask(f'CREATE TABLE shop.{table} (key UInt64, value UInt64) '
-                                f"ENGINE = KeeperMap('/{table}') PRIMARY KEY key")
+        self.create_tables()
         self.use_clickhouse()
         mirror = self.start_mirror('old', 'new')
         self.use_clickhouse()
@@ -95,4 +102,26 @@ class Directly(Tests, case.Directly):
 
 
 class BehindProxy(Tests, case.BehindProxy):
+    pass
+
+
+class ConfinedTests(WithClickHouse):
+
+    client_options = ('--prefix', '/clickhouse')
+
+    def test_tables_work_inside_the_prefix_through_a_failover(self):
+        self.members[0].tool('put', '/clickhouse', '')
+        self.start_clickhouse(self.hosts, is_secure=self.hosts == self.servers, root='/clickhouse')
+        self.create_tables()
+        self.use_clickhouse()
+        self.assertEqual(self.denials(), 0)
+        self.kill(self.leader())
+        self.use_clickhouse()
+
+
+class Confined(ConfinedTests, case.Directly):
+    pass
+
+
+class ConfinedBehindProxy(ConfinedTests, case.BehindProxy):
     pass

@@ -70,8 +70,7 @@ class BehindProxy(Tests, case.BehindProxy):
                          (self.hosts, session))
 
 
-class Confined(Tests, case.Directly):
-    """The tracker may not read /zookeeper/config, which Curator must tolerate."""
+class ConfinedTests(Tests):
 
     client_options = ('--prefix', '/app')
 
@@ -80,12 +79,18 @@ class Confined(Tests, case.Directly):
         self.members[0].tool('put', '/app', '')
         self.hosts += '/app'
 
+    def test_a_session_counts_as_no_denial(self):
+        self.connect().ask('put', '/written', 'inside')
+        self.assertEqual(self.denials(), 0)
 
-class ConfinedBehindProxy(Tests, case.BehindProxy):
 
-    client_options = ('--prefix', '/app')
+class Confined(ConfinedTests, case.Directly):
 
-    def setUp(self):
-        super().setUp()
-        self.members[0].tool('put', '/app', '')
-        self.hosts += '/app'
+    def test_the_tracker_follows_a_join(self):
+        client = self.connect()
+        self.add_member()
+        client.await_result(','.join(self.client_addresses()) + '/app', 'connectString')
+
+
+class ConfinedBehindProxy(ConfinedTests, case.BehindProxy):
+    pass

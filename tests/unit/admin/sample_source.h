@@ -89,6 +89,7 @@ class SampleSource : public AdminSource {
     return {{"vitess", 100, -1, 7, 93}};
   }
   [[nodiscard]] LongText etcd_locks() const override { co_yield "\n"; }
+  [[nodiscard]] LongText etcd_leases() const override { co_yield "\n"; }
   [[nodiscard]] LongText etcd_watches() const override { co_yield "\n"; }
   [[nodiscard]] int64_t trace_mask() const override { return 306; }
   [[nodiscard]] Settings settings() const override {

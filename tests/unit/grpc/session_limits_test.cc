@@ -86,6 +86,17 @@ TEST_F(GrpcLimits, AClientHasNoMoreCreditThanTheServiceTakesAndPingsAreAnsweredA
   EXPECT_EQ(client_.unsent(stream), 0U);
 }
 
+TEST_F(GrpcLimits, ALeaseRenewalOvertakesTheRequestsThatWait) {
+  service_.takes_more = false;
+  for (int i = 0; i < 3; ++i) client_.call(kWatch, framed("bulk"), false);
+  talk();
+  client_.call("/etcdserverpb.Lease/LeaseKeepAlive", framed("renewal"), false);
+  talk();
+  server_.resume();
+  ASSERT_THAT(service_.messages, SizeIs(2));
+  EXPECT_EQ(service_.messages.back().text, "renewal");
+}
+
 TEST_F(GrpcLimits, WhoTakesNoAnswersIsAskedForNoMoreRequests) {
   client_.stop_taking();
   const int32_t first = client_.call(kPut, framed("first"));

@@ -261,7 +261,7 @@ class BusyClient : public EventLoopTest {
 class Flood : public BusyClient, public EtcdNet {
  protected:
   static constexpr int kFlooders = 32;
-  static constexpr int64_t kDistanceMax = 4'200;
+  static constexpr int kPipelineMax = 10'000;
 
   Flood() {
     loop_.set_etcd(*this);
@@ -292,10 +292,10 @@ class Flood : public BusyClient, public EtcdNet {
     return call(id, replica::EtcdMethod::kPut, request);
   }
   void flood_etcd(ConnectionId id) {
-    for (int i = 0; i < kDistanceMax && put(id, "/flood");) ++i;
+    for (int i = 0; i < kPipelineMax && put(id, "/flood");) ++i;
   }
   void flood_zookeeper(ConnectionId id) {
-    for (int i = 0; i < kDistanceMax && create(id, ++xid_);) ++i;
+    for (int i = 0; i < kPipelineMax && create(id, ++xid_);) ++i;
   }
   void begin_flood(bool by_etcd) {
     std::vector<ConnectionId> flooders;
@@ -305,7 +305,11 @@ class Flood : public BusyClient, public EtcdNet {
       if (id != quiet_) flood_zookeeper(id);
     };
     for (const ConnectionId id : flooders) by_etcd ? flood_etcd(id) : flood_zookeeper(id);
-    end_turn_and_flush();
+    // The disk is slower than the clients.
+    for (int turn = 0; turn < kPipelineMax && loop_.end_turn(); ++turn) continue;
+  }
+  [[nodiscard]] size_t outstanding() const {
+    return replica_.clients().outstanding_total() + replica_.etcd().outstanding();
   }
   // The quiet client reads and then writes. Returns how many zxids lie between the two.
   int64_t distance_of_quiet_write(bool by_etcd) {
@@ -328,9 +332,8 @@ class Flood : public BusyClient, public EtcdNet {
   void expect_fairness(bool floods_by_etcd, bool is_quiet_by_etcd) {
     quiet_ = is_quiet_by_etcd ? connect_etcd() : connect();
     begin_flood(floods_by_etcd);
-    const int64_t distance = distance_of_quiet_write(is_quiet_by_etcd);
-    EXPECT_GT(distance, limits::kMaxOutstandingTotal) << "the flood fills the window";
-    EXPECT_LE(distance, kDistanceMax);
+    EXPECT_GE(outstanding(), limits::kMaxOutstandingTotal) << "the flood has been read";
+    EXPECT_LE(distance_of_quiet_write(is_quiet_by_etcd), limits::kMaxOutstandingTotal / 4);
     end_turn_and_flush();
     EXPECT_THAT(is_quiet_by_etcd ? resumed_etcd_ : net_.resumed, testing::Contains(quiet_));
   }
@@ -345,11 +348,44 @@ TEST_F(Flood, OfZooKeeperDelaysAQuietEtcdClientByOneWindow) { expect_fairness(fa
 TEST_F(Flood, OfEtcdDelaysAQuietZooKeeperClientByOneWindow) { expect_fairness(true, false); }
 TEST_F(Flood, OfEtcdDelaysAQuietEtcdClientByOneWindow) { expect_fairness(true, true); }
 
-TEST_F(Flood, FillsALargerWindowIfTheConfigurationSetsOne) {
+TEST_F(Flood, IsReadFurtherIfTheConfigurationSaysSo) {
   loop_.set_limits({.max_outstanding_total = 6'000});
   quiet_ = connect();
   begin_flood(false);
-  EXPECT_GT(distance_of_quiet_write(false), 6'000);
+  EXPECT_GE(outstanding(), 6'000U);
+}
+
+// One client has many connections that never stop reading, and another client has one.
+TEST_F(BusyClient, SharesTheTurnsEquallyWithAClientThatHasMoreConnections) {
+  std::vector<ConnectionId> clients(20);
+  for (ConnectionId& id : clients) id = connect();
+  const ConnectionId single = clients.back();
+  loop_.client_proved(single, {{"x509", "CN=single"}});
+  std::map<bool, int> reads;
+  net_.on_resume = [&](ConnectionId id) {
+    while (get_data(id, 1, "/")) ++reads[id == single];
+  };
+  for (const ConnectionId id : clients) net_.on_resume(id);
+  for (int turn = 0; turn < 200; ++turn) {
+    const uint64_t before = replica_.clients().stats().received;
+    EXPECT_TRUE(loop_.end_turn());
+    EXPECT_LE(replica_.clients().stats().received - before, RequestIntake::kTurnUnits);
+  }
+  EXPECT_NEAR(static_cast<double>(reads[true]) / reads[false], 1, 0.05);
+}
+
+TEST_F(BusyClient, DoesNotKeepTheSocketOfAQuietConnectionUnreadForARound) {
+  std::vector<ConnectionId> clients(20);
+  for (ConnectionId& id : clients) id = connect();
+  const ConnectionId quiet = connect();
+  net_.on_resume = [&](ConnectionId id) {
+    while (get_data(id, 1, "/")) continue;
+  };
+  for (const ConnectionId id : clients) net_.on_resume(id);
+  for (int turn = 0; turn < 39; ++turn) loop_.end_turn();
+  EXPECT_FALSE(loop_.may_read_socket(quiet));
+  for (int turn = 0; turn < 2; ++turn) loop_.end_turn();
+  EXPECT_THAT(net_.read_sockets, ElementsAre(quiet));
 }
 
 TEST_F(BusyClient, MayWriteMoreThanTheWholeByteWindowInOneRequest) {
@@ -449,7 +485,10 @@ TEST_F(CountedMemory, OfLeases) {
 TEST_F(BusyClient, IsReadAndItsPingsAnsweredThoughManyReadsWaitForTheDisk) {
   const ConnectionId client = connect();
   ASSERT_TRUE(create(client, 1));
-  for (int32_t xid = 2; xid < 500; ++xid) ASSERT_TRUE(get_data(client, xid, "/n1"));
+  for (int32_t xid = 2; xid < 500; ++xid) {
+    ASSERT_TRUE(get_data(client, xid, "/n1"));
+    if (xid % 50 == 0) loop_.end_turn();
+  }
   EXPECT_TRUE(ping(client));
   loop_.end_turn();
   EXPECT_EQ(net_.sent[client].size(), kFrameHeaderBytes + 16);

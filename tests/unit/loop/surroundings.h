@@ -28,6 +28,7 @@ class RecordingNet final : public ClientNet {
     resumed.push_back(id);
     if (on_resume) on_resume(id);
   }
+  void read_socket(ConnectionId id) override { read_sockets.push_back(id); }
   [[nodiscard]] size_t socket_count() const override { return 0; }
   [[nodiscard]] ClientSocket describe(ConnectionId) const override { return {}; }
   [[nodiscard]] const ClientPortStats& port_stats() const override { return stats; }
@@ -37,6 +38,7 @@ class RecordingNet final : public ClientNet {
   std::map<ConnectionId, std::string> sent;
   std::set<ConnectionId> closed;
   std::vector<ConnectionId> resumed;
+  std::vector<ConnectionId> read_sockets;
   std::function<void(ConnectionId)> on_resume;
   ClientPortStats stats;
 };

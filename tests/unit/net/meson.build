@@ -1,7 +1,6 @@
 net_tests = files(
   'failed_handshakes_test.cc',
   'listening_socket_test.cc',
-  'socket_reader_test.cc',
   'client/backup_downloads_test.cc',
   'client/etcd_port_test.cc',
   'client/listener_test.cc',

@@ -117,7 +117,7 @@ TEST(ConfinedSession, IsDeniedInTheOrderOfItsRequestsEvenBeforeItIsConnected) {
     for (const std::string round : {"/early", "/late"}) {
       driver.create(client, 1, round);
       driver.create(client, 2, round == "/early" ? "/billing" : "/billing/late");
-      driver.get_data(client, 3, "/zookeeper/config");
+      driver.get_data(client, 3, "/zookeeper/quota");
       driver.create(client, 4, round);
       driver.create(client, 5, "/billing" + round + "2");
       for (int step = 0; step < 5; ++step) driver.flush();

@@ -118,7 +118,8 @@ TEST_F(EtcdAtScale, ASortedRangeShowsTheRevisionOfItsBeginning) {
   EtcdRange range({}, served(), request);
   std::optional<EtcdRange::Answer> answer;
   int turns = 0;
-  for (; !(answer = range.step({}, ensemble_.replica(follower_).etcd().watches().history()));
+  for (; !(answer = range.step({}, ensemble_.replica(follower_).etcd().watches().history(),
+                               limits::kTurnWorkBytes));
        ++turns) {
     remove(client_, "/d/" + std::to_string(114'999 - turns));
     put(client_, "/d/100000", "changed");

@@ -79,7 +79,8 @@ TEST_F(EtcdPast, ALongAnswerKeepsItsRevisionWhileKeysChange) {
   EtcdRange range({}, replica.state(), below("/d", then));
   std::optional<EtcdRange::Answer> answer;
   int turns = 0;
-  for (; !(answer = range.step({}, replica.etcd().watches().history())); ++turns) {
+  for (; !(answer = range.step({}, replica.etcd().watches().history(), limits::kTurnWorkBytes));
+       ++turns) {
     remove(client, "/d/" + std::to_string(29 - turns));
     put(client, "/d/" + std::to_string(20 + turns), "changed");
     put(client, "/d/" + std::to_string(10 + turns), "changed");

@@ -1,0 +1,4 @@
+fairness_sources = files(
+  'fair_order.cc',
+  'log_window.cc',
+)

@@ -1,0 +1,4 @@
+fairness_tests = files(
+  'fair_queue_test.cc',
+  'log_window_test.cc',
+)
