@@ -62,6 +62,7 @@ features = {
   'rights of every kind of certificate' : ['joining.test_access_table',
     'monitoring.test_access.WithoutLogin'],
   'certificates confined to a prefix' : ['joining.test_confinement', 'joining.test_prefixes'],
+  'quotas and shares of the memory' : ['joining.test_tenants', 'topoctl.test_quota'],
   'revocations and renewals' : ['joining.test_connected',
     'deployment.test_renewals.Renewing.test_a_restriction_holds_wherever_it_was_issued_and_is_renewed'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],

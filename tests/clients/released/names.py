@@ -34,7 +34,7 @@ from topoctl.tool import run_tool  # noqa: E402
 
 LIST = HERE / 'names.txt'
 WORDS = ('conf cons crst dirs dump envi gtmk hash isro mntr ruok srst srvr stat stmk wchc wchp '
-         'wchs lcks wche').split()
+         'wchs lcks wche leas').split()
 # Of those that are known by their beginning.
 KEYS = ('admin.idleTimeout admin.rateLimiterIntervalInMS authProvider.sasl '
         'autopurge.purgeInterval autopurge.snapRetainCount commitProcessor.maxReadBatchSize '

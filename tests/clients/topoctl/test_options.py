@@ -22,6 +22,7 @@ COMMANDS = {
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
     'takeover prepare': [], 'takeover start': [], 'takeover abort': [], 'takeover back': [],
     'takeover finish': [],
+    'quota list': [], 'quota set': ['/x', '--bytes', '1'], 'quota remove': ['/x'],
     'undo': ['0x100000001'], 'member restart': [], 'cells delete': ['z'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],

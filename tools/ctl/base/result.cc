@@ -67,8 +67,7 @@ std::string sentence_of(const client::Error& error) {
       return "the servers require authentication: give credentials with --auth-file, or a "
              "certificate with --tls-cert";
     case ErrorCode::kNotReadOnly: return path + "the server has no quorum and is read-only";
-    case ErrorCode::kQuotaExceeded:
-      return path + "a quota is exceeded: see `topoctl tree -v /zookeeper/quota`";
+    case ErrorCode::kQuotaExceeded: return path + "a quota is exceeded: see `topoctl quota list`";
     case ErrorCode::kThrottledOp:
       return path + "the server is overloaded or has too many watches: try again later";
     // What a server says that has no room for it.

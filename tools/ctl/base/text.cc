@@ -4,7 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
+#include <charconv>
 #include <chrono>
+#include <cmath>
 #include <cstdio>
 #include <ctime>
 #include <iterator>
@@ -85,6 +88,33 @@ std::string size_text(uint64_t bytes) {
     ++unit;
   }
   return unit == 0 ? fmt::format("{} B", bytes) : fmt::format("{:.1f} {}", amount, kUnits[unit]);
+}
+
+std::optional<int64_t> parse_amount(std::string_view text, bool is_bytes) {
+  constexpr std::string_view kPrefixes = "kmgt";
+  constexpr double kAmountMax = 1e15;
+  const size_t digits = std::min(text.find_first_not_of("0123456789.,_"), text.size());
+  std::string number(text.substr(0, digits));
+  // A separator must precede three digits, so that "1,5" is not read as 15.
+  for (size_t at = 0; (at = number.find_first_of(",_", at)) != std::string::npos;) {
+    if (std::min(number.find_first_of(".,_", at + 1), number.size()) != at + 4) return std::nullopt;
+    number.erase(at, 1);
+  }
+  double amount = 0;
+  const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), amount);
+  if (error != std::errc() || end != number.data() + number.size()) return std::nullopt;
+  std::string unit(trimmed(text.substr(digits)));
+  for (char& one : unit) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
+  if (is_bytes && unit.ends_with('b')) unit.pop_back();
+  const bool is_binary = unit.size() == 2 && unit[1] == 'i';
+  if (unit.empty()) {
+    if (amount != std::floor(amount)) return std::nullopt;
+  } else {
+    const size_t power = kPrefixes.find(unit[0]);
+    if (power == std::string_view::npos || (unit.size() > 1 && !is_binary)) return std::nullopt;
+    amount *= std::pow(is_binary ? 1024 : 1000, static_cast<double>(power + 1));
+  }
+  return amount <= kAmountMax ? std::optional<int64_t>(std::llround(amount)) : std::nullopt;
 }
 
 std::string zxid_suffix(const std::string& ensemble) {

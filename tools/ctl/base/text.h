@@ -31,6 +31,9 @@ namespace topod::ctl {
 [[nodiscard]] std::string age_text(int64_t milliseconds);
 // "512 B", "1.5 KiB", "3.2 MiB".
 [[nodiscard]] std::string size_text(uint64_t bytes);
+// Reads an amount such as 5000, 5,000, 5k, 1.5 GB or 10MiB. An "i" makes the unit a power of 1024.
+// Only an amount of bytes may end in B.
+[[nodiscard]] std::optional<int64_t> parse_amount(std::string_view text, bool is_bytes);
 // "1 record", "41 records".
 [[nodiscard]] inline std::string count_text(size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");

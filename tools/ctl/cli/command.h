@@ -138,6 +138,7 @@ CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
 [[nodiscard]] Command put_command();
 [[nodiscard]] std::vector<Command> data_commands();
 [[nodiscard]] std::vector<Command> acl_commands();
+[[nodiscard]] std::vector<Command> quota_commands();
 [[nodiscard]] std::vector<Command> search_commands();
 [[nodiscard]] std::vector<Command> watch_commands();
 [[nodiscard]] std::vector<Command> transfer_commands();

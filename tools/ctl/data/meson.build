@@ -9,6 +9,7 @@ command_sources += files(
   'commands.cc',
   'import_commands.cc',
   'put_command.cc',
+  'quota_commands.cc',
   'search_commands.cc',
   'watch_command.cc',
 )

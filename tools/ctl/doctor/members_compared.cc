@@ -253,18 +253,32 @@ class Comparison : doctor::Findings {
         {{"granted", *least_ms}, {"asked", kSessionTimeoutOfVitessMs}});
   }
 
-  // All have the same tree.
+  // Returns the highest value that a member reports for each top-level path, from its mntr lines
+  // with this suffix.
+  [[nodiscard]] std::map<std::string, int64_t> by_namespace(std::string_view suffix) const {
+    std::map<std::string, int64_t> values;
+    for (const MemberReport& report : reports_) {
+      for (const auto& [key, text] : report.mntr) {
+        if (!key.ends_with(suffix)) continue;
+        int64_t& value = values["/" + key.substr(0, key.size() - suffix.size())];
+        value = std::max(value, parse_number(text).value_or(0));
+      }
+    }
+    return values;
+  }
+
   void judge_quotas() {
-    constexpr std::string_view kKey = "_quota_fullest_percent";
-    const auto first = std::find_if(reports_.begin(), reports_.end(), [](const MemberReport& one) {
-      return !one.mntr.empty() && one.withheld.empty();
-    });
-    if (first == reports_.end()) return;
-    for (const auto& [key, value] : first->mntr) {
-      const int64_t percent = parse_number(value).value_or(0);
-      if (!key.ends_with(kKey) || percent < kQuotaWarningPercent) continue;
-      const std::string path = "/" + key.substr(0, key.size() - kKey.size());
+    auto percents = by_namespace("_quota_fullest_percent");
+    for (const auto& [path, percent] : percents) {
+      if (percent < kQuotaWarningPercent) continue;
       add(Cause::kQuotaNear, path, {{"percent", percent}, {"path", path}});
+    }
+    for (const auto& [path, is_unenforced] : by_namespace("_quota_unenforced")) {
+      add(percents[path] > 100 ? Cause::kQuotaUnenforced : Cause::kQuotaUnenforcedWithin, path,
+          {{"percent", percents[path]}, {"path", path}});
+    }
+    for (const auto& [path, bytes] : by_namespace("_share_exceeded_bytes")) {
+      add(Cause::kPrefixShare, path, {{"heldBytes", bytes}, {"path", path}});
     }
   }
 

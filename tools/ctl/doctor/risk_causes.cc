@@ -11,6 +11,9 @@ using enum Finding::Severity;
 constexpr Advice kFindDelay =
     "compare the load and the fsync latency of the members with `topoctl top`; if those are "
     "normal, check the network between them for delay and packet loss";
+constexpr Advice kEnforceQuota =
+    "set enforceQuota=true on every member and restart them, or confine the client: topoctl client "
+    "NAME --prefix {$path}";
 
 constexpr CauseRow kRows[] = {
     // Effects on clients
@@ -109,6 +112,19 @@ constexpr CauseRow kRows[] = {
             "a hard quota refuses further growth at its limit; a soft quota logs warnings"),
      kWarning, "{percent} % of a quota on this path is used",
      "delete data, or raise the quota; to see what uses it: topoctl du {$path}"},
+    {kQuotaUnenforced,
+     own_id("quota.unenforced", "clients that are not confined to a prefix can exceed the quota"),
+     kWarning,
+     "{percent} % of a hard quota on this path is used, and it is not enforced for all clients",
+     kEnforceQuota},
+    {kQuotaUnenforcedWithin, same_id(kQuotaUnenforced), kNote,
+     "a hard quota on this path is not enforced for clients that are not confined to it",
+     kEnforceQuota},
+    {kPrefixShare,
+     own_id("prefix.share", "its clients get no more data, leases or watches; other clients do"),
+     kWarning, "the clients of this prefix have used up their share of the memory with {heldBytes}",
+     "look for a leak with `topoctl sessions` and `topoctl top`, and revoke that client; or delete "
+     "some of its data: topoctl du {$path}"},
     {kBackupOld, own_id("backup.old", "a restore would lose all writes since the last good backup"),
      kWarning, "the last backup is {ageMs} old, but backups used to run every {everyMs}",
      Advice("check the backup job's log (`journalctl -u 'topod-backup@*'`). If you stopped it on "

@@ -538,7 +538,8 @@ Command client_command() {
       "until they expire. A renewal keeps --read-only, --backup and --admin, also after a\n"
       "revocation, and must repeat --prefix. Only an explicit option widens the access.\n\n"
       "Issue on a member, as root or as the server's user. Listing and revoking also work with an\n"
-      "admin certificate. In a deployment, a revocation is copied to every cell.",
+      "admin certificate. In a deployment, a revocation is copied to every cell. It also ends the\n"
+      "client's sessions and leases.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
       "topoctl client prometheus --flags prometheus >> prometheus.yml\n"

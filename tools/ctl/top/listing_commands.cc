@@ -3,6 +3,7 @@
 #include <chrono>
 #include <map>
 
+#include "proto/base/address.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
@@ -61,10 +62,66 @@ void declare_sessions(CLI::App& app, SessionsOptions& options) {
       ->type_name("ADDRESS");
 }
 
+// What the members have said about one etcd lease.
+struct ListedLease {
+  int64_t ttl_ms = 0;
+  int64_t keys = 0;
+  std::string prefix;
+  // These describe its latest grant or renewal that a member remembers.
+  std::optional<int64_t> idle_ms;
+  std::string client;
+  std::string server;
+  std::optional<uint32_t> server_id;
+};
+
+void read_leases(const std::string& listing, const MemberReport& member,
+                 std::map<std::string, ListedLease>& leases) {
+  for (const std::string& line : split<std::string>(listing, '\n')) {
+    std::map<std::string, std::string> fields;
+    for (const std::string& field : split<std::string>(line, ' ')) {
+      const size_t equals = field.find('=');
+      if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
+    }
+    if (!fields.contains("lease")) continue;
+    ListedLease& lease = leases[fields["lease"]];
+    lease.ttl_ms = parse_number(fields["ttlMs"]).value_or(0);
+    lease.keys = parse_number(fields["keys"]).value_or(0);
+    lease.prefix = fields["prefix"];
+    const int64_t idle_ms = parse_number(fields["idleMs"]).value_or(-1);
+    if (idle_ms < 0 || idle_ms >= lease.idle_ms.value_or(INT64_MAX)) continue;
+    lease.idle_ms = idle_ms;
+    lease.client = fields["client"];
+    lease.server = member.address;
+    lease.server_id = member.id;
+  }
+}
+
+// A lease has every field of a session, so that a script can treat both alike.
+void add_lease(const std::string& id, const ListedLease& lease, Table& table, Json& json) {
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
+  const std::string what = "lease" + (lease.prefix.empty() ? "" : " of " + lease.prefix) +
+                           " with " + count_text(static_cast<size_t>(lease.keys), "key");
+  table.add({id, or_dash(lease.client), or_dash(lease.server), "-", std::to_string(lease.ttl_ms),
+             "0", what});
+  json.push_back({{"session", id},
+                  {"kind", "lease"},
+                  {"client", lease.client},
+                  {"server", lease.server},
+                  {"serverId", lease.server_id ? Json(*lease.server_id) : Json()},
+                  {"established", 0},
+                  {"timeoutMs", lease.ttl_ms},
+                  {"received", 0},
+                  {"last", "lease"},
+                  {"keys", lease.keys},
+                  {"prefix", lease.prefix},
+                  {"idleMs", lease.idle_ms ? Json(*lease.idle_ms) : Json()}});
+}
+
 Result<int> run_sessions(Context& context, const SessionsOptions& options) {
   Table table({"SESSION", "CLIENT", "SERVER", "CONNECTED", "TIMEOUT ms", "REQUESTS", "LAST"});
   table.right(3).right(4).right(5);
   Json json = Json::array();
+  std::map<std::string, ListedLease> leases;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
     const std::string cons = TRY(listing_of(member, "cons", asking));
     std::vector<Connection> connections = connections_in(cons);
@@ -75,6 +132,7 @@ Result<int> run_sessions(Context& context, const SessionsOptions& options) {
       table.add({one.session, one.peer, member.address, age_text(wall_ms() - one.established_ms),
                  std::to_string(one.timeout_ms), std::to_string(one.received), one.last_op});
       json.push_back({{"session", one.session},
+                      {"kind", "session"},
                       {"client", one.peer},
                       {"server", member.address},
                       {"serverId", member_id_json(member)},
@@ -83,9 +141,19 @@ Result<int> run_sessions(Context& context, const SessionsOptions& options) {
                       {"received", one.received},
                       {"last", one.last_op}});
     }
+    // Only a member that knows the command counts the leases.
+    if (member.number("etcd_leases") > 0) {
+      read_leases(TRY(listing_of(member, "leas", asking)), member, leases);
+    }
     return {};
   };
   const int code = TRY(visit_members(context, add));
+  for (const auto& [id, lease] : leases) {
+    std::string_view peer = lease.client;
+    if (options.address.empty() || take_host(peer) == options.address) {
+      add_lease(id, lease, table, json);
+    }
+  }
   context.out().print(table, json);
   if (table.empty() && code == kDone) {
     context.out().note("no session is connected" +
@@ -182,9 +250,10 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
 
 std::vector<Command> listing_commands() {
   return {
-      {"sessions", group::kConnections, "list the connected sessions of all members",
-       "A session between two connections and an etcd lease are not listed. If a member cannot be\n"
-       "asked, the others are still listed, and the exit code is not 0.",
+      {"sessions", group::kConnections, "list the connected sessions and the leases of all members",
+       "An etcd lease is shown with the connection that last granted or renewed it, while that is\n"
+       "open. A session between two connections is not listed. If a member cannot be asked, the\n"
+       "others are still listed, and the exit code is not 0.",
        "topoctl sessions\n"
        "topoctl sessions 10.0.3.7 -o json\n"
        "topoctl find --session 0x100000a3f2b0001    # its ephemeral znodes",

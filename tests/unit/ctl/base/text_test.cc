@@ -9,6 +9,20 @@
 namespace topod::ctl {
 namespace {
 
+TEST(Text, AmountsAreReadAsPeopleTypeThem) {
+  for (const char* text : {"1500000", "1,500,000", "1_500_000", "1.5M", "1.5 mb", "1500kB"}) {
+    EXPECT_EQ(parse_amount(text, true), 1'500'000) << text;
+  }
+  EXPECT_EQ(parse_amount("2GiB", true), int64_t{2} << 30);
+  EXPECT_EQ(parse_amount("64Ki", false), 65'536);
+  EXPECT_EQ(parse_amount("0B", true), 0);
+  EXPECT_EQ(parse_amount("5kB", false), std::nullopt);
+  for (const char* text :
+       {"", "MB", "-1", "1.5", "1,5M", "1e3", "5x", "5kk", "5i", "9999T", "1.2.3"}) {
+    EXPECT_EQ(parse_amount(text, true), std::nullopt) << text;
+  }
+}
+
 TEST(Text, Base64GoesThereAndBack) {
   std::string bytes;
   for (int i = 0; i < 40; ++i) {
