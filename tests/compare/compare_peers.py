@@ -9,6 +9,7 @@ benchmark's status requests use.
 """
 
 import contextlib
+import functools
 import pathlib
 import secrets
 import tempfile
@@ -26,6 +27,7 @@ from etcd.serving import await_writes
 from harness.awaiting import await_that
 from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, Server, free_ports
+from harness.slow_links import SlowLinksEnsemble
 
 MEMBERS = 3
 CONFIG = {'tickTime': 2000, 'initLimit': 10, 'syncLimit': 5, 'sslQuorum': 'true'}
@@ -60,13 +62,14 @@ class Keys(NamedTuple):
     ca: pathlib.Path
     server: local_certificates.Certificate  # topod issues its own from `authority`
     client: local_certificates.Certificate
+    neighbor: local_certificates.Certificate  # of another client
     authority: pathlib.Path
     peer_secret: pathlib.Path
 
-    def client_flags(self) -> list[str]:
-        """The flags by which the Go programs take the client's files."""
-        return [f'-ca={self.ca}', f'-certificate={self.client.certificate}',
-                f'-key={self.client.key}']
+    def client_flags(self, as_neighbor: bool = False) -> list[str]:
+        """The flags by which the Go programs take a client's files."""
+        client = self.neighbor if as_neighbor else self.client
+        return [f'-ca={self.ca}', f'-certificate={client.certificate}', f'-key={client.key}']
 
 
 @contextlib.contextmanager
@@ -75,7 +78,7 @@ def temporary_keys() -> Iterator[Keys]:
         folder = pathlib.Path(directory)
         authority = local_certificates.Authority(folder)
         keys = Keys(authority.certificate, authority.issue('server'), authority.issue('client'),
-                    folder / 'authority.pem', folder / 'peer.secret')
+                    authority.issue('neighbor'), folder / 'authority.pem', folder / 'peer.secret')
         for path, text in ((keys.authority, (folder / 'ca.key').read_text() + keys.ca.read_text()),
                            (keys.peer_secret, secrets.token_hex(32))):
             path.touch(mode=0o600)
@@ -205,37 +208,45 @@ def zookeeper_members(keys: Keys) -> list[Any]:
     return members
 
 
-def topod_members(binary: pathlib.Path, keys: Keys) -> list[Any]:
-    members: list[Any] = Ensemble(MEMBERS, binary=binary, config=CONFIG | {
+def topod_ensemble(binary: pathlib.Path, keys: Keys, round_trip_s: float, observers: int) -> Any:
+    make = functools.partial(SlowLinksEnsemble, round_trip_s / 2) if round_trip_s else Ensemble
+    ensemble = make(MEMBERS, observers, binary=binary, config=CONFIG | {
         'authorityFile': keys.authority, 'peerSecretFile': keys.peer_secret,
-        'jute.maxbuffer': 1677721, 'secureClientPortAddress': LOOPBACK}).members
-    ports = free_ports(MEMBERS)
+        'jute.maxbuffer': 1677721, 'secureClientPortAddress': LOOPBACK})
+    members = ensemble.members
+    ports = free_ports(len(members))
     for member, own_port in zip(members, ports):
         del member.config['failoverHoldMs']  # The harness is more patient than the default.
         member.config['secureClientPort'] = own_port
         for other, port in zip(members, ports):
             member.config[f'server.{other.number}'] += f';{LOOPBACK}:{port}'
-    return members
+    return ensemble
 
 
 @contextlib.contextmanager
-def running(setting: Any, product: Product, keys: Keys,
-            config: dict[str, object] | None = None) -> Iterator[Cluster]:
-    """Starts an empty ensemble. `config` has further zoo.cfg keys, which etcd ignores."""
-    if product == ETCD:
-        peers = [f'https://{LOOPBACK}:{port}' for port in free_ports(MEMBERS)]
-        members = [EtcdMember(number, peers, keys) for number in range(MEMBERS)]
-    elif product == ZOOKEEPER:
-        members = zookeeper_members(keys)
-    else:
-        members = topod_members(setting.topod if product.side == 'topod' else setting.against, keys)
+def running(setting: Any, product: Product, keys: Keys, config: dict[str, object] | None = None,
+            round_trip_s: float = 0, observers: int = 0) -> Iterator[Cluster]:
+    """Starts an empty ensemble. `config` has further zoo.cfg keys, which etcd ignores.
+
+    Only topod can have observers, or a round trip between its members. With a round trip, it does
+    not serve the etcd API.
+    """
     with contextlib.ExitStack() as stack:
+        if product == ETCD:
+            peers = [f'https://{LOOPBACK}:{port}' for port in free_ports(MEMBERS)]
+            members = [EtcdMember(number, peers, keys) for number in range(MEMBERS)]
+        elif product == ZOOKEEPER:
+            members = zookeeper_members(keys)
+        else:
+            binary = setting.topod if product.side == 'topod' else setting.against
+            ensemble = topod_ensemble(binary, keys, round_trip_s, observers)
+            members = stack.enter_context(contextlib.closing(ensemble)).members
         for member in members:
             stack.callback(member.close)
             member.config |= config or {}
             member.launch()
         for member in members:
             member.await_start()
-        if product not in (ZOOKEEPER, ETCD):
+        if product not in (ZOOKEEPER, ETCD) and not round_trip_s:
             await_writes(members)
         yield Cluster(product, members)

@@ -9,12 +9,13 @@ import argparse
 import contextlib
 import json
 import math
+import pathlib
 import select
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 import compare_peers
@@ -28,6 +29,7 @@ WARMUP_SECONDS = 0.7  # of each load in each pass
 REPLY_SECONDS_MAX = 180
 QUIET_CORES, QUIET_SECONDS, QUIET_SAMPLES_MAX = 0.2, 0.05, 40
 BURST, BURST_WAIT_GOAL_S = 'burst', 0.25
+OBSERVERS, OBSERVER_COUNTS = 'observers', (0, 2)
 PROTOCOLS = {'zookeeper': False, 'etcd': True}  # by `Product.uses_etcd_api`
 
 
@@ -61,6 +63,7 @@ class Sample(NamedTuple):
     cpu_s: float  # for one operation
     rate: float
     median_s: float
+    busiest_s: float = 0  # the CPU time of the ensemble's busiest thread, for one operation
 
 
 class Burst(NamedTuple):
@@ -75,7 +78,7 @@ BURST_TITLES = ("another client's longest write", 'time until all events have ar
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group('options of speed')
-    rows = [*LOADS, BURST]
+    rows = [*LOADS, BURST, OBSERVERS]
     group.add_argument('--rows', nargs='+', choices=rows, default=rows, metavar='ROW',
                        help=f'{", ".join(rows)} (all)')
     group.add_argument('--protocols', nargs='+', choices=PROTOCOLS, default=list(PROTOCOLS))
@@ -83,17 +86,26 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                        help='connections that watch, in the rows watched and burst (%(default)s)')
 
 
+def thread_seconds(pids: Iterable[int]) -> dict[str, float]:
+    """The CPU time of each thread of these processes."""
+    seconds = {}
+    for pid in pids:
+        for thread in pathlib.Path(f'/proc/{pid}/task').iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                seconds[thread.name] = int((thread / 'schedstat').read_text().split()[0]) / 1e9
+    return seconds
+
+
 class Generator:
     """A running process of tests/modules/etcd/speed."""
 
-    def __init__(self, command: list[str], cluster: Cluster) -> None:
-        self.title = cluster.product.title
+    def __init__(self, command: list[str], product: Product, addresses: Iterable[str]) -> None:
+        self.title = product.title
         self.process = subprocess.Popen(
-            [*command, f'-etcd={cluster.product.uses_etcd_api}',
-             *map(compare_peers.secure_address, cluster.members)],
+            [*command, f'-etcd={product.uses_etcd_api}', *addresses],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, env=compare_peers.ENVIRONMENT)
 
-    def ask(self, action: str, **fields: float) -> dict[str, float]:
+    def ask(self, action: str, **fields: Any) -> dict[str, float]:
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.write(json.dumps({'action': action, **fields}).encode() + b'\n')
         patience = REPLY_SECONDS_MAX + fields.get('seconds', 0)
@@ -112,7 +124,12 @@ class Side:
 
     def __init__(self, cluster: Cluster, command: list[str]) -> None:
         self.cluster, self.command = cluster, command
-        self.generator = Generator(command, cluster)
+        self.generator = self.start_generator(command)
+
+    def start_generator(self, command: list[str]) -> Generator:
+        """Its clients use only the voters."""
+        return Generator(command, self.cluster.product,
+                         map(compare_peers.secure_address, self.cluster.members[:MEMBERS]))
 
     def close(self) -> None:
         self.generator.close()
@@ -139,15 +156,18 @@ class Side:
 
     def measure(self, load: Load, seconds: float) -> Sample:
         member = (self.cluster.members.index(self.cluster.leader()) + load.at_follower) % MEMBERS
-        before = self.cluster.cpu_seconds()
+        before, threads_before = self.cluster.cpu_seconds(), thread_seconds(self.cluster.pids)
         reply = self.generator.ask(load.action, connections=load.connections, window=load.window,
                                    member=member, seconds=seconds)
-        return Sample((self.cpu_seconds_once_quiet() - before) / reply['operations'],
-                      reply['operations'] / reply['seconds'], reply['median_s'])
+        cpu_s = self.cpu_seconds_once_quiet() - before
+        busiest_s = max(used - threads_before.get(thread, 0)
+                        for thread, used in thread_seconds(self.cluster.pids).items())
+        return Sample(cpu_s / reply['operations'], reply['operations'] / reply['seconds'],
+                      reply['median_s'], busiest_s / reply['operations'])
 
     def burst(self) -> Burst:
         """The other client has its own process, so that it does not queue behind the watchers."""
-        with contextlib.closing(Generator(self.command, self.cluster)) as other:
+        with contextlib.closing(self.start_generator(self.command)) as other:
             other.ask('connect', connections=1)
             other.ask('start-probe')
             try:
@@ -171,8 +191,9 @@ def time_text(seconds: float) -> str:
 
 
 def sample_text(samples: list[Sample]) -> str:
-    cpu_s, rate, median_s = map(statistics.median, zip(*samples))
-    return f'{time_text(cpu_s)}; {number_text(rate)}/s; {time_text(median_s)}'
+    cpu_s, rate, median_s, busiest_s = map(statistics.median, zip(*samples))
+    return (f'{time_text(cpu_s)}; {number_text(rate)}/s; {time_text(median_s)}; '
+            f'{time_text(busiest_s)}')
 
 
 def advantage_cells(load: Load, own: list[Sample], other: list[Sample], peer: Product) -> list[str]:
@@ -201,7 +222,8 @@ def warning_if_disturbed(sides: Iterable[Side]) -> Iterator[None]:
 
 def compare_loads(sides: dict[Product, Side], loads: list[Load], arguments: Any) -> None:
     is_pair = len(sides) == 2
-    print_header('load', *(f'{product.title}: CPU; throughput; median' for product in sides),
+    print_header('load', *(f'{product.title}: CPU; throughput; median; busiest thread'
+                           for product in sides),
                  *(['× CPU', '× throughput', '× latency', 'goal'] if is_pair else []))
     for load in loads:
         samples: dict[Product, list[Sample]] = {product: [] for product in sides}
@@ -214,7 +236,7 @@ def compare_loads(sides: dict[Product, Side], loads: list[Load], arguments: Any)
     print()
 
 
-def compare_bursts(sides: dict[Product, Side], arguments: Any) -> None:
+def compare_bursts(sides: Mapping[Product, Side], arguments: Any) -> None:
     """Ends a peer after one burst, which takes it long, and any product whose burst has failed."""
     def summary(values: list[float]) -> str:
         spread = f' ({time_text(min(values))} to {time_text(max(values))})' if values[1:] else ''
@@ -258,6 +280,25 @@ def compare(setting: Any, arguments: Any, products: list[Product], command: list
             compare_bursts(sides, arguments)
 
 
+def compare_observers(setting: Any, arguments: Any, command: list[str]) -> None:
+    """The observers have no clients, so the difference is what replicating to them costs."""
+    loads = {name: LOADS[name] for name in ('writes-1x1', 'writes-64x1', 'writes-64x16')}
+    with compare_peers.temporary_keys() as keys, contextlib.ExitStack() as stack:
+        sides = []
+        for count in OBSERVER_COUNTS:
+            cluster = stack.enter_context(
+                compare_peers.running(setting, compare_peers.TOPOD, keys, observers=count))
+            sides.append(Side(cluster, [*command, *keys.client_flags()]))
+            stack.callback(sides[-1].close)
+            sides[-1].prepare(loads, 0)
+        print_header("topod's busiest thread, for one write",
+                     *(f'{count} observers' for count in OBSERVER_COUNTS))
+        for load in loads.values():
+            rounds = [[side.measure(load, arguments.seconds).busiest_s for side in sides]
+                      for _ in range(arguments.rounds or ROUNDS)]
+            print_row(load.title, *(time_text(statistics.median(one)) for one in zip(*rounds)))
+
+
 def run(setting: Any, arguments: Any) -> None:
     if arguments.watchers < 1:
         raise BenchmarkError('--watchers must be at least 1')
@@ -266,6 +307,8 @@ def run(setting: Any, arguments: Any) -> None:
                f'-group={compare_peers.GROUPS[group]}']
     print(f'Medians of {arguments.rounds or ROUNDS} rounds of {arguments.seconds:g} s, with the '
           f"key exchange {group}. CPU is for one operation, and each × is topod's advantage.\n")
-    for protocol in arguments.protocols:
+    for protocol in arguments.protocols if arguments.rows != [OBSERVERS] else ():
         compare(setting, arguments, [product for product in compare_peers.products(setting)
                                      if product.uses_etcd_api == PROTOCOLS[protocol]], command)
+    if OBSERVERS in arguments.rows and 'topod' in setting.sides:
+        compare_observers(setting, arguments, command)

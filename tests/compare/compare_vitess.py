@@ -8,16 +8,19 @@ and etcd's client uses all members.
 import contextlib
 import json
 import pathlib
+import signal
 import statistics
 import subprocess
 import tempfile
 import time
 
-from compare_goals import print_header, print_row
+from compare_goals import number_text, print_header, print_row, verdict
+from compare_peers import TOPOD, TOPOD_ETCD
+from compare_speed import Generator
 from harness.server import REPOSITORY
 from local_cell import CellError
 from local_deployment import PLACEMENT, Deployment
-from local_processes import ProcessTable, wait_until
+from local_processes import ProcessTable, send_signal, wait_until
 from local_vitess import Vitess, alias_of
 from toposphere_vitess import create, remove
 from vitess import faults
@@ -28,6 +31,12 @@ FAULTS = {'none': lambda *_: contextlib.nullcontext(), 'killed': faults.killed,
           'frozen': faults.frozen}
 # vtgate does not buffer a failover within 20 s of the last one.
 REST_SECONDS = 21
+# The tenant's leaks reach its share of this cap within seconds.
+TENANT_CAP_BYTES = 192 << 20
+# Each has the protocol, the operation, the connections, and the requests in flight on each.
+TENANT_LEAKS = ((TOPOD_ETCD, 'leak-watch', 30, 4), (TOPOD_ETCD, 'leak-lease', 3, 200))
+TENANT_FLOOD = (TOPOD, 'write', 30, 500)
+LEAK_SECONDS_MAX = 120
 
 
 class OnTopod:
@@ -82,6 +91,71 @@ def measure(system, vitess, writer, fault):
         seconds = time.monotonic() - began
     writer.await_inserts()
     return seconds, succeeded, len(writer.errors) - errors
+
+
+class Tenant:
+    """A confined client of the global ensemble."""
+
+    def __init__(self, deployment, command):
+        self.members = deployment.members('global')
+        for member in self.members:
+            with open(deployment.directory / member.name / 'topod.cfg', 'a') as config:
+                config.write(f'\nmaxMemoryBytes={TENANT_CAP_BYTES}\n')
+            send_signal(member.pids(), signal.SIGHUP)
+        deployment.on_member('global-1', 'client', 'tenant', '--prefix', '/tenant',
+                             '--out', deployment.keys)
+        own = deployment.keys / 'tenant.pem'
+        self.command = [*command, f'-ca={deployment.keys}/ca.pem', f'-certificate={own}',
+                        f'-key={own}']
+        self.rates = []
+        with self.generator(TOPOD) as generator:
+            generator.ask('connect', connections=1)
+            generator.ask('fill-tenant')
+
+    def generator(self, product):
+        return contextlib.closing(
+            Generator(self.command, product, [member.address for member in self.members]))
+
+    @contextlib.contextmanager
+    def misbehaving(self, *_):
+        """Leaks until the servers refuse that, and goes on trying beside a flood of writes."""
+        with contextlib.ExitStack() as stack:
+            generators = []
+            for product, operation, connections, window in (TENANT_FLOOD, *TENANT_LEAKS):
+                generators.append(stack.enter_context(self.generator(product)))
+                generators[-1].ask('start-flood', operation=operation, connections=connections,
+                                   window=window)
+            flood, *leaks = generators
+            for leak in leaks:
+                if not any(leak.ask('count-flood', seconds=1)['failures']
+                           for _ in range(LEAK_SECONDS_MAX)):
+                    raise CellError("the tenant's leak has reached no limit")
+            counted = flood.ask('count-flood', seconds=1)
+            self.rates.append(counted['operations'] / counted['seconds'])
+            yield
+
+
+def run_beside_tenant(setting, rounds, command):
+    """`command` starts the generator of `tools/compare neighbors`."""
+    subprocess.run([REPOSITORY / 'tools/setup', 'tests', 'vitess'], check=True)
+    print_header('a planned reparent', 'usually', 'beside the tenant', "the tenant's writes",
+                 'failed reparents', 'failed inserts', 'goal')
+    for plugin in 'etcd2', 'zk2':
+        table = ProcessTable(pathlib.Path(tempfile.mkdtemp(prefix='vitess-')))
+        try:
+            system = OnTopod(table, setting.topod, plugin)
+            tenant = Tenant(system.deployment, command)
+            with Writer(table['vtgate'].port) as writer:
+                seconds, succeeded, errors = zip(*(
+                    measure(system, Vitess(table), writer, fault)
+                    for fault in rounds * (FAULTS['none'], tenant.misbehaving)))
+            usual, beside = statistics.median(seconds[::2]), statistics.median(seconds[1::2])
+            print_row(f'`{plugin}`', f'{usual:.1f} s', f'{beside:.1f} s',
+                      f'{number_text(statistics.median(tenant.rates))}/s',
+                      str(succeeded.count(False)), str(sum(errors)),
+                      f'twice: {verdict(beside <= 2 * usual and all(succeeded))}')
+        finally:
+            remove(table)
 
 
 def run(setting, rounds):

@@ -98,9 +98,9 @@ class SlowLinksEnsemble(Ensemble):
     moment after the start, and every later link would go past the proxies.
     """
 
-    def __init__(self, delay_s, voters=3, observers=0, config=None):
+    def __init__(self, delay_s, voters=3, observers=0, config=None, **arguments):
         self.proxies = Proxies(delay_s)
-        super().__init__(voters, observers, {'featureLevelMax': 1} | (config or {}))
+        super().__init__(voters, observers, {'featureLevelMax': 1} | (config or {}), **arguments)
         pairs = list(itertools.permutations(self.members, 2))
         self._pairs = dict(zip(free_ports(len(pairs)), pairs))
         for port, (other, member) in self._pairs.items():

@@ -31,6 +31,10 @@ type protocol interface {
 	// watch opens a connection that reports the number of changes below the directory. The watch
 	// is in place when it returns.
 	watch(address, directory string, report func(events int))
+	// visit opens a connection with a session or lease, and closes both.
+	visit(address string) error
+	// hold keeps a session or lease alive. Its result ends it, and reports whether it had survived.
+	hold(address string) (release func() bool)
 }
 
 // A client has one connection, which several goroutines may use at once.
@@ -39,7 +43,7 @@ type client interface {
 	// catchUp makes all acknowledged writes visible to this client.
 	catchUp() error
 	read(key string) error
-	write(key string) error
+	write(key string, data []byte) error
 	// listTablets reads all tablet records, and returns their number.
 	listTablets() (int, error)
 	// lockAndUnlock takes a lock that nobody else wants.
@@ -54,6 +58,8 @@ type generator struct {
 	undelivered atomic.Int64 // events
 	delivered   chan struct{}
 	stopProbe   func() []time.Duration
+	flood       flood
+	held        []func() bool
 }
 
 func numbered(format string, count int) []string {
@@ -94,8 +100,9 @@ func repeat(workers int, proceed func() bool, operation func(worker int)) []time
 	return slices.Concat(latencies...)
 }
 
-// serve returns the latency of each measured operation.
-func (g *generator) serve(r request) []time.Duration {
+func (g *generator) serve(r request) reply {
+	var latencies []time.Duration
+	began := time.Now()
 	switch r.Action {
 	case "connect":
 		// A load may begin at any member.
@@ -116,15 +123,29 @@ func (g *generator) serve(r request) []time.Duration {
 	case "start-probe":
 		g.startProbe()
 	case "stop-probe":
-		return g.stopProbe()
+		latencies = g.stopProbe()
+	case "fill-tenant":
+		g.fillTenant()
+	case "fill-for-floods":
+		g.fillForFloods(*usesEtcd)
+	case "start-flood":
+		g.startFlood(r)
+	case "count-flood":
+		return g.countFlood(r.duration())
+	case "quiet":
+		latencies = g.runQuietly(r)
+	case "hold-sessions":
+		g.holdSessions(r.Connections)
+	case "release-sessions":
+		return reply{Failures: g.releaseSessions()}
 	default:
-		return g.load(r)
+		latencies = g.load(r)
 	}
-	return nil
+	return summarize(latencies, time.Since(began))
 }
 
 func (g *generator) load(r request) []time.Duration {
-	duration := time.Duration(r.Seconds * float64(time.Second))
+	duration := r.duration()
 	defer time.AfterFunc(duration+patience, func() {
 		log.Fatalf("%s did not end within %v; %d events are missing", r.Action, duration+patience,
 			g.undelivered.Load())
@@ -137,7 +158,7 @@ func (g *generator) load(r request) []time.Duration {
 		case "read":
 			check(c.read(anyOf(tablets)))
 		case "write":
-			check(c.write(anyOf(writtenKeys)))
+			check(c.write(anyOf(writtenKeys), value))
 		case "lock":
 			check(c.lockAndUnlock(locks[worker]))
 		case "list":
@@ -157,7 +178,7 @@ func (g *generator) load(r request) []time.Duration {
 // writeWatched writes all keys at once, and waits until every watcher has every event.
 func (g *generator) writeWatched(c client, keys []string) {
 	g.undelivered.Add(int64(len(keys) * g.watchers))
-	inParallel(len(keys), len(keys), func(i int) { check(c.write(keys[i])) })
+	inParallel(len(keys), len(keys), func(i int) { check(c.write(keys[i], value)) })
 	<-g.delivered
 }
 
@@ -181,7 +202,7 @@ func (g *generator) startProbe() {
 	go func() {
 		latencies <- repeat(len(g.members), proceed, func(member int) {
 			defer time.AfterFunc(2*patience, func() { log.Fatal("no write succeeds") }).Stop()
-			for g.clients[member].write(writtenKeys[member]) != nil {
+			for g.clients[member].write(writtenKeys[member], value) != nil {
 				time.Sleep(probePause)
 			}
 		})

@@ -1,7 +1,7 @@
-// Command speed generates the loads of `tools/compare speed`. Its arguments are the TLS addresses of
-// the members. It reads one JSON request after another from standard input, and answers each with
-// a line of JSON. Connections stay open between requests, so that no handshake is measured.
-// A failed operation ends the program.
+// Command speed generates the loads of `tools/compare speed` and `tools/compare neighbors`. Its
+// arguments are the TLS addresses of the members. It reads one JSON request after another from
+// standard input, and answers each with a line of JSON. Connections stay open between requests, so
+// that no handshake is measured. A failed operation ends the program, unless it belongs to a flood.
 package main
 
 import (
@@ -34,15 +34,22 @@ var (
 
 type request struct {
 	Action      string
+	Operation   string // of a flood or of the quiet client
 	Connections int
 	Window      int // operations in flight on each connection
 	Member      int // of the first connection; the others go to the following members in turn
 	Seconds     float64
 }
 
+func (r request) duration() time.Duration {
+	return time.Duration(r.Seconds * float64(time.Second))
+}
+
 type reply struct {
 	Operations int     `json:"operations"`
+	Failures   int     `json:"failures"`
 	Seconds    float64 `json:"seconds"`
+	Mean       float64 `json:"mean_s"`
 	Median     float64 `json:"median_s"`
 	Longest    float64 `json:"longest_s"`
 }
@@ -73,7 +80,12 @@ func summarize(latencies []time.Duration, took time.Duration) reply {
 		return reply{}
 	}
 	slices.Sort(latencies)
-	return reply{count, took.Seconds(), latencies[count/2].Seconds(), latencies[count-1].Seconds()}
+	var sum time.Duration
+	for _, latency := range latencies {
+		sum += latency
+	}
+	return reply{Operations: count, Seconds: took.Seconds(), Mean: sum.Seconds() / float64(count),
+		Median: latencies[count/2].Seconds(), Longest: latencies[count-1].Seconds()}
 }
 
 func main() {
@@ -91,8 +103,6 @@ func main() {
 			return
 		}
 		check(err)
-		began := time.Now()
-		latencies := g.serve(next)
-		check(json.NewEncoder(os.Stdout).Encode(summarize(latencies, time.Since(began))))
+		check(json.NewEncoder(os.Stdout).Encode(g.serve(next)))
 	}
 }

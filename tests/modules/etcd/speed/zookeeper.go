@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"net"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/z-division/go-zookeeper/zk"
@@ -20,9 +22,10 @@ const (
 	// Vitess reads this many tablet records at once by default.
 	listWindow = 32
 
-	eventXid, pingXid          int32 = -1, -2
-	pingOpcode, addWatchOpcode int32 = 11, 106
-	persistentRecursive        int32 = 1
+	eventXid, pingXid            int32 = -1, -2
+	pingOpcode, addWatchOpcode   int32 = 11, 106
+	getDataOpcode, setDataOpcode int32 = 4, 5
+	persistentRecursive          int32 = 1
 )
 
 var openACL = zk.WorldACL(zk.PermAll)
@@ -35,19 +38,42 @@ func (p zooKeeperProtocol) dial(address string) (net.Conn, error) {
 	return tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", address, p.config)
 }
 
-func (p zooKeeperProtocol) connect(address string) client {
-	connection, _, err := zk.Connect([]string{address}, sessionTimeout, zk.WithLogInfo(false),
+func (p zooKeeperProtocol) open(address string, timeout time.Duration) zooKeeperClient {
+	connection, _, err := zk.Connect([]string{address}, timeout, zk.WithLogInfo(false),
 		zk.WithDialer(func(string, string, time.Duration) (net.Conn, error) { return p.dial(address) }))
 	check(err)
 	return zooKeeperClient{connection}
 }
 
-func sendFrame(connection net.Conn, fields ...any) {
+func (p zooKeeperProtocol) connect(address string) client {
+	return p.open(address, sessionTimeout)
+}
+
+func (p zooKeeperProtocol) visit(address string) error {
+	c := p.open(address, sessionTimeout)
+	defer c.Close()
+	return c.read(quietKey)
+}
+
+func (p zooKeeperProtocol) hold(address string) func() bool {
+	c := p.open(address, heldTimeout)
+	own := must(c.Create("/held-", nil, zk.FlagEphemeral|zk.FlagSequence, openACL))
+	return func() bool {
+		defer c.Close()
+		return c.read(own) == nil
+	}
+}
+
+func frameOf(fields ...any) []byte {
 	var body []byte
 	for _, field := range fields {
 		body = must(binary.Append(body, binary.BigEndian, field))
 	}
-	must(connection.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)))
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
+}
+
+func sendFrame(connection net.Conn, fields ...any) {
+	must(connection.Write(frameOf(fields...)))
 }
 
 func receiveFrame(reader io.Reader) []byte {
@@ -58,10 +84,9 @@ func receiveFrame(reader io.Reader) []byte {
 	return frame
 }
 
-// The library has no persistent watches, so a watcher speaks the protocol itself.
-func (p zooKeeperProtocol) watch(address, directory string, report func(int)) {
+func (p zooKeeperProtocol) openWithoutLibrary(address string, bufferBytes int) (net.Conn, *bufio.Reader) {
 	connection := must(p.dial(address))
-	reader := bufio.NewReader(connection)
+	reader := bufio.NewReaderSize(connection, bufferBytes)
 	sendFrame(connection, struct {
 		Version       int32
 		LastZxid      int64
@@ -71,6 +96,65 @@ func (p zooKeeperProtocol) watch(address, directory string, report func(int)) {
 		Password      [16]byte
 	}{TimeoutMs: int32(sessionTimeout.Milliseconds()), PasswordBytes: 16})
 	receiveFrame(reader)
+	return connection, reader
+}
+
+// floodRequests returns the frames of a flood's operation, if it is a single request.
+func floodRequests(operation string) (frames [][]byte) {
+	keys, data := map[string][]string{"write": floodedKeys, "large-write": largeKeys,
+		"read": tablets, "large-read": largeKeys}[operation], value
+	if operation == "large-write" {
+		data = largeValue
+	}
+	for _, key := range keys {
+		if strings.HasSuffix(operation, "read") {
+			frames = append(frames, frameOf(int32(1), getDataOpcode, int32(len(key)), []byte(key), false))
+		} else {
+			frames = append(frames, frameOf(int32(1), setDataOpcode, int32(len(key)), []byte(key),
+				int32(len(data)), data, int32(-1)))
+		}
+	}
+	return frames
+}
+
+// pipeline opens a connection, and returns a function that keeps `window` of these requests in
+// flight for ever. The library would take more CPU time than the servers, and never saturate them.
+func (p zooKeeperProtocol) pipeline(address string, frames [][]byte, window int, counts *flood) func() {
+	const errorOffset, headerBytes = 16, 20
+	connection, reader := p.openWithoutLibrary(address, 1<<16)
+	credits := make(chan int, window)
+	credits <- window
+	send := func() {
+		var batch []byte
+		for count := range credits {
+			batch = batch[:0]
+			for range count {
+				batch = append(batch, frames[rand.IntN(len(frames))]...)
+			}
+			must(connection.Write(batch))
+		}
+	}
+	return func() {
+		go send()
+		for replies := 1; ; replies++ {
+			header := must(reader.Peek(headerBytes))
+			if binary.BigEndian.Uint32(header[errorOffset:]) == 0 {
+				counts.succeeded.Add(1)
+			} else {
+				counts.failed.Add(1)
+			}
+			must(reader.Discard(4 + int(binary.BigEndian.Uint32(header))))
+			if reader.Buffered() < headerBytes {
+				credits <- replies
+				replies = 0
+			}
+		}
+	}
+}
+
+// The library has no persistent watches, so a watcher speaks the protocol itself.
+func (p zooKeeperProtocol) watch(address, directory string, report func(int)) {
+	connection, reader := p.openWithoutLibrary(address, 4096)
 	header := struct {
 		Xid   int32
 		Zxid  int64
@@ -116,8 +200,8 @@ func (c zooKeeperClient) read(key string) error {
 	return err
 }
 
-func (c zooKeeperClient) write(key string) error {
-	_, err := c.Set(key, value, -1)
+func (c zooKeeperClient) write(key string, data []byte) error {
+	_, err := c.Set(key, data, -1)
 	return err
 }
 
