@@ -14,6 +14,7 @@ constexpr int64_t kLoneMarginUs = 16'000;
 constexpr int64_t kSharedForUs = 1'000'000;
 // Without a measurement under load, the window assumes that a small write takes this long.
 constexpr int64_t kAssumedWriteUs = 25;
+constexpr int64_t kFarOffFactor = 8;
 constexpr int64_t kProbePeriodMs = 10'000;
 // The first probe may still wait behind the entries of other members.
 constexpr int kProbes = 2;
@@ -51,10 +52,14 @@ void LogWindow::end_round(int64_t delay_us, int64_t now_us) {
     size_ = std::min(std::max(assumed, size_ - size_ / 8), size_max_);
     return;
   }
+  // The unused part of the window has not caused the delay.
+  if (!was_full) size_ = std::min(size_, work_ + kSizeMin);
   if (MUTANT(WindowIgnoresDelay)) delay_us = 0;
   const uint64_t fitting = size_ * static_cast<uint64_t>(allowed_us) /
                            static_cast<uint64_t>(std::max(delay_us, allowed_us / 3));
-  size_ = std::min((size_ + fitting + kSizeMin) / 2, size_max_);
+  // Going only half the way evens out single slow fsyncs, but a round with a long queue takes long.
+  const bool is_far_off = delay_us > kFarOffFactor * allowed_us;
+  size_ = std::min(is_far_off ? fitting + kSizeMin : (size_ + fitting + kSizeMin) / 2, size_max_);
 }
 
 void LogWindow::note_log_time(int64_t time_ms) {

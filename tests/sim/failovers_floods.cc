@@ -13,6 +13,8 @@ constexpr size_t kFloodWrites = 900;
 constexpr size_t kFloodWriteBytes = 1'900;
 // One flush of a simulated log holds at most 33 of those writes.
 constexpr int64_t kFloodFlushUs = 10 * kMillisecond;
+// Some worlds apply only one entry in that time.
+constexpr int64_t kSlowestFloodUs = 90 * kSecond;
 constexpr size_t kOvertakingEntriesMax = 350;
 constexpr int kQuietWrites = 5;
 }  // namespace
@@ -44,8 +46,9 @@ void Failovers::flood_one_member() {
       mischief_.network().set_round_trip(voter->place(), other->place(), 0);
     }
   }
+  // An idle window is wide, and takes a few rounds to find that these disks are slow.
   const size_t first = history_.size();
-  flood_until(kSettledUs, [&] { return history_.size() > first + 2 * kFloodWrites; });
+  flood_until(kSlowestFloodUs, [&] { return history_.size() > first + 4 * kFloodWrites; });
   for (int write = 0; write < kQuietWrites && probe_->is_live(); ++write) {
     const size_t before = history_.size();
     probe_->write_burst(1, 100);
