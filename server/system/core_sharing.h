@@ -8,6 +8,7 @@
 #include <sched.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 
 #include "server/system/clock.h"
@@ -19,18 +20,21 @@ class CoreSharing {
   explicit CoreSharing(const Clock& clock) : clock_(clock) {}
 
   // Call after each turn, with its times in monotonic microseconds.
-  void turn_ended(int64_t began_us, int64_t now_us, bool has_more_work) {
+  void turn_ended(int64_t began_us, int64_t now_us, bool has_more_work, size_t writes_in_flight) {
     if (!is_busy_) due_us_ = began_us + kRunUs;
     is_busy_ = has_more_work;
-    if (!has_more_work || now_us < due_us_) return;
+    if (!has_more_work || now_us < due_us_ || writes_in_flight > kFewWrites) return;
     sched_yield();
-    // The loop then runs for at least as long as it was away, so a busy neighbor cannot starve it.
+    // The loop then runs for a part of the time that it was away, so a busy neighbor cannot starve
+    // it. With the whole time, two members on one core would keep giving each other long slices.
     const int64_t back_us = clock_.now().monotonic_us;
-    due_us_ = back_us + std::max(back_us - now_us, kRunUs);
+    due_us_ = back_us + std::max((back_us - now_us) / 3, kRunUs);
   }
 
  private:
   static constexpr int64_t kRunUs = 200;
+  // More writes wait for each other rather than for a core, and yielding would only slow them down.
+  static constexpr size_t kFewWrites = 128;
 
   const Clock& clock_;
   int64_t due_us_ = 0;

@@ -19,7 +19,8 @@ from compare_goals import number_text, print_header, print_row, verdict
 from compare_peers import ETCD, MEMBERS, ZOOKEEPER, Cluster, Keys, Product
 from compare_speed import BURST, PROTOCOLS, ROUNDS, Generator, Side, in_turns, time_text
 
-ONSET_SECONDS = 0.5  # A flood runs for so long before anything is measured.
+# A flood runs for so long before anything is measured. It then counts as the only writer.
+ONSET_SECONDS = 1.2
 HELD_SESSIONS, HELD_SECONDS = 30, 6  # Their timeout is 4 s.
 DISTANT, DISTANT_ROUND_TRIP_S = 'distant', 0.070
 VITESS = 'vitess'
