@@ -68,8 +68,10 @@ final class CuratorDriver extends Driver {
     }
 
     String connectString() {
-        return Arrays.stream(client.getZookeeperClient().getCurrentConnectionString().split(","))
-                .sorted().collect(Collectors.joining(","));
+        String whole = client.getZookeeperClient().getCurrentConnectionString();
+        String hosts = whole.split("/")[0];
+        return Arrays.stream(hosts.split(",")).sorted().collect(Collectors.joining(","))
+                + whole.substring(hosts.length());
     }
 
     int reconnections() {
