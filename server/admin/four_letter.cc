@@ -71,8 +71,10 @@ std::vector<MntrMetric> mntr_lines(std::string_view version, const Stats& stats,
                                    const AdminSource& source, const Reader& reader) {
   auto lines = mntr_stats(version, stats, source.machine_stats(), quotas_for(reader, source));
   if (reader.scope == Reader::Scope::kAll) {
-    for (const auto& [prefix, bytes] : source.exceeding_prefixes()) {
-      lines.push_back({prefix.substr(1) + "_share_exceeded_bytes", static_cast<int64_t>(bytes)});
+    for (const auto& [prefix, is_of_watches, bytes] : source.exceeding_prefixes()) {
+      const char* const suffix =
+          is_of_watches ? "_watches_exceeded_bytes" : "_share_exceeded_bytes";
+      lines.push_back({prefix.substr(1) + suffix, static_cast<int64_t>(bytes)});
     }
   }
   return lines_for_reader(std::move(lines), stats, reader.is_operator);

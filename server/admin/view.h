@@ -20,6 +20,7 @@
 #include "server/admin/stats.h"
 #include "server/config/config.h"
 #include "server/replica/connection.h"
+#include "server/replica/tenants.h"
 #include "server/state/configuration.h"
 #include "server/state/cursor.h"
 #include "server/state/read/watches.h"
@@ -135,7 +136,7 @@ class AdminSource {
   [[nodiscard]] virtual MachineStats machine_stats() const = 0;
   [[nodiscard]] virtual std::vector<NamespaceQuota> quotas() const = 0;
   // Returns the prefixes that exceed their shares of the memory, with the bytes that they hold.
-  [[nodiscard]] virtual std::vector<std::pair<std::string, size_t>> exceeding_prefixes() const {
+  [[nodiscard]] virtual std::vector<replica::ExceededShare> exceeding_prefixes() const {
     return {};
   }
   [[nodiscard]] virtual int64_t trace_mask() const = 0;

@@ -135,13 +135,15 @@ void MemoryMonitor::log_change(zab::MemorySpace own_before, zab::MemorySpace bef
 void MemoryMonitor::log_tenants(const replica::Tenants& tenants, int64_t now_ms) {
   const auto exceeding = tenants.exceeding();
   next_tenant_check_ms_ = now_ms + (exceeding.empty() ? kTenantCheckMs : kTenantWarningMs);
-  for (const auto& [prefix, held_bytes] : exceeding) {
+  for (const auto& [prefix, is_of_watches, held_bytes] : exceeding) {
     system::log_warn(
         "memory",
-        "the clients of this prefix have used up their share of the memory, so they "
-        "get no more data, leases or watches. Delete their data, revoke them with "
-        "topoctl client NAME --revoke, or give this server more memory",
-        {{"prefix", prefix}, {"heldBytes", held_bytes}, {"capBytes", stats_.cap.bytes}});
+        "the clients of this prefix have used up their share of the memory. Stop the "
+        "one that leaks, delete their data, or give every member more memory",
+        {{"prefix", prefix},
+         {"refused", is_of_watches ? "new watches" : "data, and then leases, sessions and watches"},
+         {"heldBytes", held_bytes},
+         {"capBytes", stats_.cap.bytes}});
   }
 }
 

@@ -98,7 +98,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
       state::Cursor& cursor) const override;
   [[nodiscard]] admin::LongText etcd_locks() const override;
   [[nodiscard]] admin::LongText etcd_leases() const override;
-  [[nodiscard]] std::vector<std::pair<std::string, size_t>> exceeding_prefixes() const override {
+  [[nodiscard]] std::vector<replica::ExceededShare> exceeding_prefixes() const override {
     return replica_.tenants().exceeding();
   }
   [[nodiscard]] admin::LongText etcd_watches() const override;

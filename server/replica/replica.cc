@@ -83,6 +83,17 @@ zab::AppliedMembership Replica::applied_membership() {
 
 // ---- inputs from clients and the disk --------------------------------------------------------
 
+// A tenant could otherwise hold watches at one member, and add data through another.
+void Replica::set_memory(const MemoryAllowance& memory) {
+  config_.memory = memory;
+  MemoryLimit& limit = config_.memory.for_all;
+  const size_t percent =
+      limit.bytes == 0 ? 0 : (limit.bytes - limit.free_bytes) * 100 / limit.bytes;
+  zab_.set_memory_space(memory.space, static_cast<uint32_t>(percent));
+  limit.free_bytes =
+      std::min(limit.free_bytes, limit.bytes * (100 - zab_.fullest_memory_percent()) / 100);
+}
+
 void Replica::open_connection(ConnectionId id, std::string_view address, uint16_t port,
                               const state::Secret& fresh_secret, Moment now) {
   clients_.open(id, address, port, fresh_secret, now);

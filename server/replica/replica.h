@@ -136,10 +136,7 @@ class Replica {
   // Reports the free space on this server's disks.
   void set_disk_space(zab::DiskSpace space) { zab_.set_disk_space(space); }
   // Reports what the free memory of this server still admits.
-  void set_memory(const MemoryAllowance& memory) {
-    config_.memory = memory;
-    zab_.set_memory_space(memory.space);
-  }
+  void set_memory(const MemoryAllowance& memory);
   // Applies the limits that follow from the configuration, at startup and at every reload.
   void set_limits(const ReplicaLimits& limits) {
     static_cast<ReplicaLimits&>(config_) = limits;

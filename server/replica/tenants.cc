@@ -70,15 +70,18 @@ bool Tenant::admits_watch() const {
          (is_within_share(watch_bytes_, limit, kDataFactor) && admits(zab::MemoryNeed::kReserve));
 }
 
-bool Tenant::exceeds_share() const {
-  return !admits_watch() ||
-         (!admits(zab::MemoryNeed::kRoom) && !is_little(held_bytes(), config_.memory.for_all));
+std::optional<ExceededShare> Tenant::exceeded_share() const {
+  if (!admits(zab::MemoryNeed::kRoom) && !is_little(held_bytes(), config_.memory.for_all)) {
+    return ExceededShare{confinement_.prefix(), false, held_bytes()};
+  }
+  if (admits_watch()) return std::nullopt;
+  return ExceededShare{confinement_.prefix(), true, watch_bytes_};
 }
 
-std::vector<std::pair<std::string, size_t>> Tenants::exceeding() const {
-  std::vector<std::pair<std::string, size_t>> found;
+std::vector<ExceededShare> Tenants::exceeding() const {
+  std::vector<ExceededShare> found;
   for (const auto& [prefix, tenant] : tenants_) {
-    if (tenant.exceeds_share()) found.emplace_back(prefix, tenant.held_bytes());
+    if (auto exceeded = tenant.exceeded_share()) found.push_back(std::move(*exceeded));
   }
   return found;
 }

@@ -4,15 +4,16 @@
 // less than four times what is still free. One tenant therefore stops at about three quarters of a
 // limit, the largest of several stops first, and all stop before the limit is reached. This rule
 // applies to the memory limit, and again to the share of watches. Data and leases are the same on
-// every member. Connections, sessions and watches count at the member that serves them.
+// every member. Connections, sessions and watches count at the member that serves them. What is
+// free is judged by the fullest voter.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "proto/ids.h"
@@ -22,6 +23,12 @@
 #include "server/zab/memory_space.h"
 
 namespace topod::replica {
+
+struct ExceededShare {
+  std::string prefix;
+  bool is_of_watches = false;  // Only new watches are refused.
+  size_t held_bytes = 0;       // of that share
+};
 
 class Tenant {
  public:
@@ -49,8 +56,8 @@ class Tenant {
   // A tenant with few connections may always open another, for example to delete its data.
   [[nodiscard]] bool admits_connection() const;
   [[nodiscard]] bool admits_watch() const;
-  // Returns true if it is refused anything although it holds more than a little.
-  [[nodiscard]] bool exceeds_share() const;
+  // Returns what it is refused although it holds more than a little, if anything.
+  [[nodiscard]] std::optional<ExceededShare> exceeded_share() const;
 
  private:
   [[nodiscard]] size_t session_bytes() const;
@@ -76,8 +83,7 @@ class Tenants {
   void recount_watches(const BytesOf& bytes_of) {
     for (auto& [prefix, tenant] : tenants_) tenant.recount_watches(bytes_of);
   }
-  // Returns the prefixes that exceed their shares, each with the bytes that it holds.
-  [[nodiscard]] std::vector<std::pair<std::string, size_t>> exceeding() const;
+  [[nodiscard]] std::vector<ExceededShare> exceeding() const;
 
   // Takes the prefixes in the list of clients.
   void set_listed(const std::set<std::string>& prefixes);

@@ -2,6 +2,18 @@
 
 namespace topod::zab {
 
+namespace {
+// No confined client is refused below this (server/replica/tenants.h).
+constexpr uint32_t kReportedPercentMin = 70;
+}  // namespace
+
+// Each change sends notifications, so a fall by one percent is ignored.
+void SpaceStatus::set_own_memory_percent(uint32_t percent) {
+  if (percent + 1 == memory_percent_) return;
+  if (percent < kReportedPercentMin) percent = 0;
+  has_changed_ |= std::exchange(memory_percent_, percent) != percent;
+}
+
 // Without a quorum that has space, further writes would use up the reserves of the full disks.
 void SpaceStatus::update_disks(const Leader* leader, const Follower* follower, Moment now) {
   if (membership_.is_alone()) return;
@@ -19,18 +31,23 @@ void SpaceStatus::update_disks(const Leader* leader, const Follower* follower, M
 
 void SpaceStatus::update_memory(const Leader* leader, const Follower* follower) {
   uint32_t worst = 0;
+  uint32_t percent = 0;
   for (const auto& [server, peer] : peers_) {
     const peer::Notification& told = peer.notification;
-    if (told.memory_space() <= worst) continue;
+    if (told.memory_space() <= worst && told.memory_percent() <= percent) continue;
     const bool counts = leader != nullptr ? told.role() != peer::Notification::LEADING &&
                                                 membership_.is_voter(server)
                                           : follower != nullptr && follower->leader() == server;
-    if (counts) worst = told.memory_space();
+    if (!counts) continue;
+    worst = std::max(worst, told.memory_space());
+    percent = std::max(percent, std::min(told.memory_percent(), 100U));
   }
   const auto space =
       static_cast<MemorySpace>(std::min(worst, static_cast<uint32_t>(MemorySpace::kNone)));
-  has_changed_ |= leader != nullptr && space != voters_memory_;
+  has_changed_ |=
+      leader != nullptr && (space != voters_memory_ || percent != voters_memory_percent_);
   voters_memory_ = space;
+  voters_memory_percent_ = percent;
 }
 
 bool SpaceStatus::is_fuller_than_others(const Follower* follower) const {
@@ -47,6 +64,7 @@ void SpaceStatus::report_in(peer::Notification& notification) const {
   notification.set_no_space(!has_disk_space());
   notification.set_no_reserve(disk_ == DiskSpace::kNone);
   notification.set_memory_space(static_cast<uint32_t>(leads ? memory_for_writes() : memory_));
+  notification.set_memory_percent(leads ? fullest_memory_percent() : memory_percent_);
   if (!leads) return;
   const bool lacks_memory = memory_for_writes() != MemorySpace::kEnough;
   notification.set_quorum_lacks_space(quorum_lacks_disk_ || lacks_memory);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "proto/base/moment.h"
@@ -23,6 +24,8 @@ class SpaceStatus {
 
   void set_own_disk(DiskSpace space) { has_changed_ |= std::exchange(disk_, space) != space; }
   void set_own_memory(MemorySpace space) { has_changed_ |= std::exchange(memory_, space) != space; }
+  // Takes how much of its memory limit this server uses.
+  void set_own_memory_percent(uint32_t percent);
   [[nodiscard]] DiskSpace own_disk() const { return disk_; }
   [[nodiscard]] bool has_disk_space() const { return disk_ == DiskSpace::kEnough; }
 
@@ -40,6 +43,11 @@ class SpaceStatus {
   }
   // Every member holds all data, so the voter with the least memory decides for all.
   [[nodiscard]] MemorySpace memory_for_writes() const { return std::max(memory_, voters_memory_); }
+  // Returns how much of its limit the fullest voter uses, or 0 if that is too little to be
+  // reported.
+  [[nodiscard]] uint32_t fullest_memory_percent() const {
+    return std::max(memory_percent_, voters_memory_percent_);
+  }
   // Returns whether this server refuses writes that another member accepts, so that its clients
   // should move. That is not so while all members are equally full.
   [[nodiscard]] bool is_fuller_than_others(const Follower* follower) const;
@@ -56,6 +64,8 @@ class SpaceStatus {
   bool quorum_lacks_disk_ = false;
   MemorySpace memory_ = MemorySpace::kEnough;
   MemorySpace voters_memory_ = MemorySpace::kEnough;
+  uint32_t memory_percent_ = 0;
+  uint32_t voters_memory_percent_ = 0;
   bool has_changed_ = false;
 };
 

@@ -69,7 +69,10 @@ class Zab {
   // Reports the free space on this server's disks.
   void set_disk_space(DiskSpace space) { space_.set_own_disk(space); }
   // Reports the free memory of this server.
-  void set_memory_space(MemorySpace space) { space_.set_own_memory(space); }
+  void set_memory_space(MemorySpace space, uint32_t used_percent) {
+    space_.set_own_memory(space);
+    space_.set_own_memory_percent(used_percent);
+  }
   // Sets how many bytes of applied entries stay in memory, from the next applied entry on.
   void set_history_window(size_t bytes) { history_.set_window_bytes(bytes); }
   // Prepares a shutdown: the server transfers its leadership, and stops being a candidate.
@@ -179,6 +182,7 @@ class Zab {
   [[nodiscard]] DiskSpace disk_space() const { return space_.disk_for_writes(follower_.get()); }
   // Returns the memory that admits or refuses writes, which is the least of all voters.
   [[nodiscard]] MemorySpace memory_space() const { return space_.memory_for_writes(); }
+  [[nodiscard]] uint32_t fullest_memory_percent() const { return space_.fullest_memory_percent(); }
   // Returns whether this server refuses writes that another member accepts.
   [[nodiscard]] bool is_fuller_than_others() const {
     return space_.is_fuller_than_others(follower_.get());

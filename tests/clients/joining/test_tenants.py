@@ -1,9 +1,13 @@
 """Confined clients that leak, beside a client that must not notice."""
 
+import contextlib
+import copy
+
 from etcd.transports import OK
 from harness import records
 from harness.awaiting import await_that
 from harness.codes import Err, Flags
+from harness.wire import Closed
 
 from .certified import GRPC, Certified
 from .machines import MachinesCase
@@ -70,6 +74,20 @@ class Tenants(MachinesCase):
                 client.delete(f'/billing/{number}')
             await_that(lambda: not client.exchange(records.create('/billing/more', b'x')).err,
                        'the tenant has room again')
+
+    def test_it_cannot_fill_one_member_through_another(self):
+        machines = self.three()
+        for machine in machines:
+            machine.restart_with(f'maxMemoryBytes={CAP}')
+        self.serve(machines)
+        elsewhere = copy.copy(self.billing)
+        elsewhere.port = machines[0].port
+        with contextlib.suppress(Closed, OSError):
+            for _ in range(BATCH * BATCHES_MAX):
+                self.enterContext(self.billing.session(timeout_ms=60_000))
+        with elsewhere.session() as client:
+            self.leak(client, lambda n: records.create(f'/billing/{n}', bytes(200)))
+        self.assert_others_are_served()
 
     def test_new_connections_get_it_no_more_watches(self):
         self.serve_with_little_memory()

@@ -59,6 +59,31 @@ TEST_F(FullMemory, OfOneVoterStopsGrowthEverywhereWithoutAnElection) {
   }
 }
 
+TEST_F(FullMemory, OfOneVoterIsWhatTenantsShareEverywhere) {
+  const auto use = [&](size_t percent_of_third) {
+    for (int round = 0; round < 2; ++round) {
+      for (const int member : {1, 2, 3}) {
+        const size_t free_percent = member == third() ? 100 - percent_of_third : 90;
+        ensemble_.replica(member).set_memory({.for_all = {100'000'000, free_percent * 1'000'000}});
+      }
+      ensemble_.advance(200);
+    }
+  };
+  for (const size_t percent : {96U, 50U}) {
+    use(percent);
+    EXPECT_TRUE(may_create(follower_));
+    for (const int member : {leader_, follower_}) {
+      Client& tenant = ensemble_.open_etcd(member);
+      ensemble_.replica(member)
+          .etcd(ensemble_.now(member))
+          .proved(tenant.connection, {{"confined", "/t"}});
+      EXPECT_EQ(
+          ensemble_.replica(member).etcd().find(tenant.connection)->has_room(MemorySpace::kEnough),
+          percent == 50);
+    }
+  }
+}
+
 TEST_F(FullMemory, OfAVoterThatIsGoneStopsNothing) {
   fill(third(), MemorySpace::kReserve);
   ensemble_.crash(third());

@@ -67,14 +67,15 @@ std::string sentence_of(const client::Error& error) {
       return "the servers require authentication: give credentials with --auth-file, or a "
              "certificate with --tls-cert";
     case ErrorCode::kNotReadOnly: return path + "the server has no quorum and is read-only";
-    case ErrorCode::kQuotaExceeded: return path + "a quota is exceeded: see `topoctl quota list`";
+    case ErrorCode::kQuotaExceeded:
+      return path + "a quota is exceeded: delete data, or have it raised with `topoctl quota set`";
     case ErrorCode::kThrottledOp:
       return path + "the server is overloaded or has too many watches: try again later";
     // What a server says that has no room for it.
     case ErrorCode::kSystemError:
       return path +
-             "the server cannot write, probably because a disk or its memory is full: run `topoctl "
-             "doctor`. Deletes may still work";
+             "the server cannot write, probably because a disk or its memory is full, or this "
+             "client's prefix has used up its share: run `topoctl doctor`. Deletes may still work";
     default: return error.text();
   }
 }

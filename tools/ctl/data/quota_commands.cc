@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/base/text.h"
 #include "server/state/path.h"
 #include "server/state/quota.h"
 #include "tools/ctl/base/text.h"
@@ -62,6 +63,15 @@ Result<std::vector<ListedQuota>> read_quotas(Znodes& znodes, const std::string& 
   return quotas;
 }
 
+// Returns the quotas that overlap with the subtree: those above the path, at it, and below it.
+Result<std::vector<ListedQuota>> read_quotas_around(Znodes& znodes, const std::string& path) {
+  auto quotas = TRY(read_quotas(znodes, path.substr(0, path.find('/', 1))));
+  std::erase_if(quotas, [&](const ListedQuota& one) {
+    return one.path != path && !is_below(one.path, path) && !is_below(path, one.path);
+  });
+  return quotas;
+}
+
 // ---- enforcement -------------------------------------------------------------------------------
 
 // The clients whose writes a hard quota refuses at every member, from the weakest answer on.
@@ -81,14 +91,14 @@ Bound check_enforcement(Context& context) {
   if (!servers) return Bound::kUnknown;
   std::map<Bound, std::vector<std::string>> members;
   for (const MemberReport& member : ask_members(servers->addresses, servers->asking)) {
-    members[bound_at(member)].push_back(name_of(member));
+    members[bound_at(member)].push_back(member.address);
   }
   if (members.empty()) return Bound::kUnknown;
   const auto& [weakest, names] = *members.begin();
   if (weakest == Bound::kUnknown) {
     context.warn(fmt::format(
-        "hard quotas may not be enforced: {} did not say so. ZooKeeper and topod before 0.4.0 "
-        "enforce them only with enforceQuota=true",
+        "hard quotas may not be enforced, because the settings of {} are unknown. ZooKeeper and "
+        "topod before 0.4.0 enforce them only with enforceQuota=true",
         fmt::join(names, ", ")));
   } else if (weakest == Bound::kConfined) {
     context.warn(fmt::format(
@@ -151,12 +161,12 @@ struct QuotaPathOptions {
 };
 
 void declare_quota_list(CLI::App& app, QuotaPathOptions& options) {
-  add_path(app, options.path)->description("show only the quotas in this subtree");
+  add_path(app, options.path)->description("show only the quotas that concern this subtree");
 }
 
 Result<int> run_quota_list(Context& context, const QuotaPathOptions& options) {
   Znodes& znodes = *TRY(context.znodes());
-  const auto quotas = TRY(read_quotas(znodes, options.path));
+  const auto quotas = TRY(read_quotas_around(znodes, options.path));
   print_quotas(context, quotas);
   if (quotas.empty()) context.out().note("there are no quotas in " + options.path);
   return kDone;
@@ -173,7 +183,9 @@ struct QuotaSetOptions {
 
 CLI::Validator limit_validator(bool is_bytes) {
   return {[is_bytes](std::string& text) -> std::string {
-            const auto amount = text == "none" ? kNoLimit : parse_amount(text, is_bytes);
+            const std::string word = lower_case(text);
+            const bool is_none = word == "none" || word == "unlimited";
+            const auto amount = is_none ? kNoLimit : parse_amount(text, is_bytes);
             if (!amount) {
               return fmt::format(
                   "{} is not a limit: give {}, or none", text,
@@ -219,7 +231,14 @@ Result<int> run_quota_set(Context& context, const QuotaSetOptions& options) {
   const std::string& path = options.path;
   TRY(must_take_quota(path));
   Znodes& znodes = *TRY(context.znodes());
-  TRY(znodes.sync());
+  const auto around = TRY(read_quotas_around(znodes, path));
+  // ZooKeeper's own command refuses this too, because a znode counts for only one quota.
+  if (!around.empty() && std::ranges::count(around, path, &ListedQuota::path) == 0) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("{} has a quota, and quotas cannot be nested: change that one, or "
+                               "run topoctl quota remove {}",
+                               around.front().path, shell_word(around.front().path)));
+  }
   const auto before = TRY(znodes.get_if_there(limits_path(path)));
   const QuotaLimits limits =
       with_limits(state::parse_quota_limits(before ? before->bytes() : ""), options);
@@ -243,11 +262,6 @@ Result<int> run_quota_set(Context& context, const QuotaSetOptions& options) {
   print_quotas(context, quotas);
   if (!TRY(znodes.is_there(path))) {
     context.out().note(path + " does not exist yet. The quota applies once it is created.");
-  }
-  for (std::string above(parent_of(path)); above != "/"; above.resize(parent_of(above).size())) {
-    if (!TRY(znodes.exists(limits_path(above)))) continue;
-    context.out().note(fmt::format("{} no longer counts for the quota on {}.", path, above));
-    break;
   }
   return kDone;
 }
@@ -288,17 +302,17 @@ std::vector<Command> quota_commands() {
        "topoctl quota list /billing -o json",
        reading(declare_quota_list, run_quota_list), kOnOnePath},
       {"quota set", group::kClients, "limit the znodes and the data in a subtree",
-       "A limit that is not given stays as it is. A hard limit refuses the writes of confined\n"
-       "clients, and with enforceQuota=true those of all clients. Bytes are those of the values.\n"
-       "The units k, M and G are powers of 1000, and Ki, Mi and Gi powers of 1024. A znode counts\n"
-       "only for the nearest quota above it.",
+       "A subtree has one limit for znodes and one for the bytes of their values. Each is hard or\n"
+       "soft, and stays as it is unless you give it. A hard limit refuses the writes of confined\n"
+       "clients, and with enforceQuota=true those of all clients. The units k, M and G are powers\n"
+       "of 1000, and Ki, Mi and Gi powers of 1024. Quotas cannot be nested.",
        "topoctl quota set /billing --bytes 50MB --znodes 100k\n"
        "topoctl quota set /billing --znodes none\n"
        "topoctl quota set /kafka --bytes 1GiB --soft",
        with_options(declare_quota_set, run_quota_set), kOnOnePath},
-      {"quota remove", group::kClients, "remove the quota of a subtree",
-       "The data and the quotas further below stay.", "topoctl quota remove /billing",
-       with_options(declare_quota_remove, run_quota_remove), kOnOnePath},
+      {"quota remove", group::kClients, "remove the quota of a subtree", "The data stays.",
+       "topoctl quota remove /billing", with_options(declare_quota_remove, run_quota_remove),
+       kOnOnePath},
   };
 }
 

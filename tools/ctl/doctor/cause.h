@@ -177,6 +177,7 @@ enum class Cause : uint8_t {
   kQuotaUnenforced,
   kQuotaUnenforcedWithin,
   kPrefixShare,
+  kPrefixShareOfWatches,
   kBackupOld,
   kBackupOldFailed,
   kBackupNone,

@@ -269,16 +269,20 @@ class Comparison : doctor::Findings {
 
   void judge_quotas() {
     auto percents = by_namespace("_quota_fullest_percent");
+    for (const auto& [path, is_unenforced] : by_namespace("_quota_unenforced")) {
+      const int64_t percent = percents[path];
+      add(percent > 100 ? Cause::kQuotaUnenforced : Cause::kQuotaUnenforcedWithin, path,
+          {{"percent", percent}, {"path", path}});
+    }
     for (const auto& [path, percent] : percents) {
       if (percent < kQuotaWarningPercent) continue;
       add(Cause::kQuotaNear, path, {{"percent", percent}, {"path", path}});
     }
-    for (const auto& [path, is_unenforced] : by_namespace("_quota_unenforced")) {
-      add(percents[path] > 100 ? Cause::kQuotaUnenforced : Cause::kQuotaUnenforcedWithin, path,
-          {{"percent", percents[path]}, {"path", path}});
-    }
     for (const auto& [path, bytes] : by_namespace("_share_exceeded_bytes")) {
       add(Cause::kPrefixShare, path, {{"heldBytes", bytes}, {"path", path}});
+    }
+    for (const auto& [path, bytes] : by_namespace("_watches_exceeded_bytes")) {
+      add(Cause::kPrefixShareOfWatches, path, {{"heldBytes", bytes}, {"path", path}});
     }
   }
 

@@ -109,7 +109,7 @@ constexpr CauseRow kRows[] = {
      kWarning, "a revocation list of the {port} port expires in {leftMs}", kNextList},
     {kQuotaNear,
      own_id("quota.near",
-            "a hard quota refuses further growth at its limit; a soft quota logs warnings"),
+            "an enforced hard quota refuses growth at its limit; any other only logs warnings"),
      kWarning, "{percent} % of a quota on this path is used",
      "delete data, or raise the quota; to see what uses it: topoctl du {$path}"},
     {kQuotaUnenforced,
@@ -121,10 +121,15 @@ constexpr CauseRow kRows[] = {
      "a hard quota on this path is not enforced for clients that are not confined to it",
      kEnforceQuota},
     {kPrefixShare,
-     own_id("prefix.share", "its clients get no more data, leases or watches; other clients do"),
-     kWarning, "the clients of this prefix have used up their share of the memory with {heldBytes}",
-     "look for a leak with `topoctl sessions` and `topoctl top`, and revoke that client; or delete "
-     "some of its data: topoctl du {$path}"},
+     own_id("prefix.share", "the prefix cannot grow, and other clients are not affected"), kWarning,
+     "the clients of this prefix have used up their share of the memory with {heldBytes}",
+     "`topoctl top` names a client that leaks: stop or revoke it. To see the data: topoctl du "
+     "{$path}"},
+    {kPrefixShareOfWatches, same_id(kPrefixShare), kWarning,
+     "the clients of this prefix get no new watches, because theirs take {heldBytes} at one member",
+     "press w in `topoctl top` to find the client that leaks, and restart it. To list them: "
+     "topoctl "
+     "watches {$path}"},
     {kBackupOld, own_id("backup.old", "a restore would lose all writes since the last good backup"),
      kWarning, "the last backup is {ageMs} old, but backups used to run every {everyMs}",
      Advice("check the backup job's log (`journalctl -u 'topod-backup@*'`). If you stopped it on "
