@@ -121,7 +121,7 @@ constexpr CauseRow kRows[] = {
      "a hard quota on this path is not enforced for clients that are not confined to it",
      kEnforceQuota},
     {kPrefixShare,
-     own_id("prefix.share", "the prefix cannot grow, and other clients are not affected"), kWarning,
+     own_id("prefix.share", "its clients are refused, so that other clients keep room"), kWarning,
      "the clients of this prefix have used up their share of the memory with {heldBytes}",
      "`topoctl top` names a client that leaks: stop or revoke it. To see the data: topoctl du "
      "{$path}"},
