@@ -231,18 +231,18 @@ void Failovers::stall_one_disk() {
 }
 
 // The vote of the stalled member arrives long before the distant leader, which has the longest log,
-// can join a round of the election.
+// can join a round of the election. Its round trip exceeds the wait for a better candidate.
 void Failovers::elect_beside_stalled_voter() {
   if (!is_quorum_without(*followers_[0]) || !take_writer_and_probe(*followers_[1])) return;
   healthy_.clear();
-  for (const Member* const follower : followers_) {
-    mischief_.network().set_round_trip(leader_->place(), follower->place(), kFarRoundTripUs);
-  }
   followers_[0]->disk_speed().frozen_until_us = world().now_us() + 10 * kSecond;
   expect_writes(3 * kSecond, kFailoverUs, "the disk of one member has stalled");
   leader_->pause();
   writer_->write_burst(1, 100);
   pass(mischief_.random().between(500, 900) * kMillisecond);
+  for (const Member* const follower : followers_) {
+    mischief_.network().set_round_trip(leader_->place(), follower->place(), 300 * kMillisecond);
+  }
   leader_->resume();
   expect(await(4 * kSecond, [&] { return has_new_leader() || zab_of(followers_[1]).leader(); }),
          "a stalled voter keeps the others from electing a leader");
