@@ -70,6 +70,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   [[nodiscard]] bool may_read_socket(ConnectionId id) override {
     return intake_.may_read_socket(id);
   }
+  [[nodiscard]] bool has_waiting_input() const override { return intake_.has_ready(); }
   void note_socket_read(size_t bytes) override { intake_.note_socket_read(bytes); }
   [[nodiscard]] ClientId client_of(ConnectionId id) const override;
   bool client_frame(ConnectionId id, std::string_view frame) override;

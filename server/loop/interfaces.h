@@ -43,6 +43,8 @@ class ClientHandler {
   // Input has arrived on a socket of either protocol. False: it must stay unread until
   // `ClientNet::read_socket`.
   [[nodiscard]] virtual bool may_read_socket(ConnectionId /*id*/) { return true; }
+  // Returns true if a connection waits for its turn to be read.
+  [[nodiscard]] virtual bool has_waiting_input() const { return false; }
   // So many bytes have been read from a socket of either protocol.
   virtual void note_socket_read(size_t /*bytes*/) {}
   // Returns the client of a connection of either protocol.

@@ -392,9 +392,12 @@ bool ClientListener::resume_sending() {
       with_long_output_.push_back({handler_->client_of(id), id}, std::move(socket));
     }
   }
-  // Many long outputs take many turns in any case, and short turns delay other clients less. While
-  // the outputs take much memory, they must leave as fast as they are made.
-  const bool is_much = with_long_output_.size() > 1 || stats_.unsent_bytes > limits::kTurnWorkBytes;
+  // Many long outputs take many turns in any case, and short turns delay other clients less. Unread
+  // requests go first too, because a small one may wait behind hundreds that have long replies.
+  // While the outputs take much memory, they must leave as fast as they are made.
+  const bool is_much = with_long_output_.size() > 1 ||
+                       stats_.unsent_bytes > limits::kTurnWorkBytes ||
+                       (with_long_output_.has_ready() && handler_->has_waiting_input());
   const bool is_fan_out = is_much && held_bytes() < options_.max_unsent_bytes_total / 8;
   left = is_fan_out ? kFanOutTurnBytes : limits::kTurnWorkBytes;
   while (left > 0 && with_long_output_.has_ready()) {

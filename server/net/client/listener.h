@@ -32,8 +32,9 @@
 
 namespace topod::net {
 
-// Client sockets that are written in one turn of the loop. The others follow in the next turns.
-inline constexpr size_t kSocketsPerTurn = 1'000;
+// Client sockets that are written in one turn of the loop, which takes about a millisecond. The
+// others follow in the next turns, so an election does not wait for a message to all clients.
+inline constexpr size_t kSocketsPerTurn = 128;
 
 class ClientListener final : public loop::ClientNet {
  public:

@@ -65,10 +65,15 @@ void ProxyHeartbeats::tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms)
   heartbeat.set_view(XXH3_64bits_withSeed(view.data(), view.size(), cell_changes_));
   const std::string message = heartbeat.SerializeAsString();
   const int64_t pause_ms = has_quorum ? kProxyHeartbeatMs : kProxyOutageHeartbeatMs;
+  int64_t resumed = 0;
   for (auto& [connection, subscriber] : subscribers_) {
     // The start and the end of an outage are reported at once.
     if (subscriber.had_quorum == has_quorum && now_ms - subscriber.sent_ms < pause_ms) continue;
     subscriber.sent_ms = now_ms;
+    // After an outage, all heartbeats would stay in step, and each round would stall the loop.
+    if (has_quorum && !subscriber.had_quorum) {
+      subscriber.sent_ms -= resumed++ * kProxyHeartbeatMs / std::ssize(subscribers_);
+    }
     subscriber.had_quorum = has_quorum;
     answers_.tell_as_is({connection, subscriber.stream}, ClientBytes(message));
   }

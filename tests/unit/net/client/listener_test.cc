@@ -95,9 +95,22 @@ TEST_F(ClientPort, AShortOutputDoesNotWaitForLongOnes) {
   EXPECT_EQ(listener_->describe(last).unsent_bytes, 0U);
 }
 
+TEST_F(ClientPort, ALongOutputTakesSeveralTurnsWhileRequestsWaitToBeRead) {
+  start();
+  connect();
+  ASSERT_TRUE(run_until([&] { return !handler_.out.empty(); }));
+  handler_.is_input_waiting = true;
+  auto& [id, bytes] = *handler_.out.begin();
+  bytes.own.assign(500'000, 'x');
+  listener_->send(id, bytes);
+  const uint64_t before = listener_->port_stats().bytes_sent;
+  EXPECT_TRUE(listener_->resume_sending());
+  EXPECT_THAT(listener_->port_stats().bytes_sent - before,
+              testing::AllOf(testing::Gt(0U), testing::Le(128U * 1'024)));
+}
+
 TEST_F(ClientPort, ATurnWritesALimitedNumberOfSocketsAndTheRestFollowInOrder) {
-  constexpr size_t kClients = kSocketsPerTurn + 200;
-  if (raise_open_file_limit() < 3 * kClients) GTEST_SKIP() << "too few file descriptors";
+  constexpr size_t kClients = kSocketsPerTurn + 20;
   start();
   for (size_t i = 0; i < kClients; ++i) {
     connect();
@@ -115,7 +128,7 @@ TEST_F(ClientPort, ATurnWritesALimitedNumberOfSocketsAndTheRestFollowInOrder) {
   EXPECT_EQ(sent, kSocketsPerTurn);
   send_to_all("2");
   EXPECT_TRUE(listener_->resume_sending());
-  EXPECT_EQ(sent, 2 * kSocketsPerTurn + 200) << "the 200 that waited get both bytes in one write";
+  EXPECT_EQ(sent, 2 * kSocketsPerTurn + 20) << "the 20 that waited get both bytes in one write";
   EXPECT_FALSE(listener_->resume_sending());
   for (tcp::socket& client : clients_) {
     std::string received(2, '\0');

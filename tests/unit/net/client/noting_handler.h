@@ -27,6 +27,7 @@ class NotingHandler final : public loop::ClientHandler {
     out.at(id).own = kGone;
     closed.emplace_back(reason);
   }
+  [[nodiscard]] bool has_waiting_input() const override { return is_input_waiting; }
   void client_drained(ConnectionId) override {}
   void client_alive(ConnectionId) override { ++signs_of_life; }
   [[nodiscard]] bool has_session(ConnectionId) const override { return true; }
@@ -38,6 +39,7 @@ class NotingHandler final : public loop::ClientHandler {
     return {word.empty() ? loop::WordAnswer::Kind::kNoWord : loop::WordAnswer::Kind::kAnswer, word};
   }
 
+  bool is_input_waiting = false;
   int frames = 0;
   std::string last_frame;
   int signs_of_life = 0;

@@ -140,6 +140,32 @@ TEST_F(EtcdCalls, HeartbeatsTellAProxyOfOutagesAndOfNewCells) {
   EXPECT_EQ(ended_, etcd::kNoLeader.status());
 }
 
+TEST_F(EtcdCalls, HeartbeatsDoNotStayInStepAfterAnOutage) {
+  constexpr size_t kProxies = 20;
+  std::vector<EtcdStream> streams;
+  streams.reserve(kProxies);
+  for (size_t i = 0; i < kProxies; ++i) {
+    streams.push_back(ensemble_.call(ensemble_.open_etcd(follower_), EtcdMethod::kHeartbeats, ""));
+  }
+  const auto heartbeats_within = [&](int64_t ms) {
+    ensemble_.advance(ms);
+    size_t count = 0;
+    for (const EtcdStream& stream : streams) count += take<etcd::ProxyHeartbeat>(stream).size();
+    return count;
+  };
+  ensemble_.isolate(follower_);
+  ensemble_.advance(1'000);
+  ensemble_.rejoin(follower_);
+  heartbeats_within(3'000);
+  size_t all = 0;
+  for (int step = 0; step < 10; ++step) {
+    const size_t count = heartbeats_within(100);
+    EXPECT_LT(count, kProxies / 2);
+    all += count;
+  }
+  EXPECT_GE(all, 2 * kProxies);
+}
+
 TEST_F(EtcdCalls, OnlyAMemberThatIsFullerThanOthersSendsItsClientsAway) {
   Client& proxy = ensemble_.open_etcd(follower_);
   const EtcdStream stream = ensemble_.call(proxy, EtcdMethod::kHeartbeats, "");
