@@ -38,11 +38,21 @@ void ClientAccess::note_revocations(const join::ClientList& before) {
     const auto known = before.clients.find(name);
     if (client.revoked_s <= (known == before.clients.end() ? 0 : known->second.revoked_s)) continue;
     const std::string& prefix = client.rights.prefix;
-    revoked_.push_back({{replica::client_of(state::kSchemeX509, "CN=" + name),
-                         replica::client_of(state::kSchemeDigest, name)},
-                        client.revoked_s,
-                        prefix.empty() || is_in_use(prefix) ? "" : prefix});
+    const int64_t due_s = prefix.empty() ? now_s_ + config_.max_session_timeout_ms / 1'000 + 1 : 0;
+    revoked_.insert({due_s,
+                     {{replica::client_of(state::kSchemeX509, "CN=" + name),
+                       replica::client_of(state::kSchemeDigest, name)},
+                      client.revoked_s,
+                      prefix.empty() || is_in_use(prefix) ? "" : prefix}});
   }
+}
+
+std::vector<replica::RevokedClient> ClientAccess::take_revoked() {
+  std::vector<replica::RevokedClient> due;
+  while (!revoked_.empty() && revoked_.begin()->first <= now_s_) {
+    due.push_back(std::move(revoked_.extract(revoked_.begin()).mapped()));
+  }
+  return due;
 }
 
 std::set<std::string> ClientAccess::prefixes() const {
@@ -55,6 +65,7 @@ std::set<std::string> ClientAccess::prefixes() const {
 
 void ClientAccess::tick(int64_t now_s) {
   constexpr int64_t kSecondsPerDay = 86'400;
+  now_s_ = now_s;
   if (now_s < warning_due_s_) return;
   warning_due_s_ = now_s + kSecondsPerDay;
   for (const auto& [name, client] : list_.clients) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,10 +30,10 @@ class ClientAccess {
   };
   // Returns what has changed since the last call.
   [[nodiscard]] Change follow(const state::State& state);
-  // Returns the clients whose revocation is new in the list. The list at startup has none.
-  [[nodiscard]] std::vector<replica::RevokedClient> take_revoked() {
-    return std::exchange(revoked_, {});
-  }
+  // Returns the revoked clients whose sessions and leases must end now. A client that is not
+  // confined first has the longest session timeout to resume them with a new certificate, as a
+  // proxy does. Revocations from before the start of this server are not returned.
+  [[nodiscard]] std::vector<replica::RevokedClient> take_revoked();
   // Of the file that `digestUsersFile` names.
   void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }
   // Warns, once a day, of certificates that end soon.
@@ -52,7 +53,8 @@ class ClientAccess {
   std::optional<Zxid> applied_;  // when the list was looked at
   std::optional<Zxid> written_;  // the list that is known
   join::ClientList list_;
-  std::vector<replica::RevokedClient> revoked_;
+  std::multimap<int64_t, replica::RevokedClient> revoked_;  // by the second at which they are due
+  int64_t now_s_ = 0;
   bool is_in_deployment_ = false;
   std::optional<state::DigestUsers> users_of_file_;
   int64_t warning_due_s_ = 0;

@@ -154,6 +154,10 @@ void Credentials::follow_client_list() {
   expiry_.set_clients(access_.list());
   follow_client_keys(change == ClientAccess::Change::kAuthorities);
   users_.replica->set_listed_prefixes(access_.prefixes());
+  end_revoked_clients();
+}
+
+void Credentials::end_revoked_clients() {
   for (const replica::RevokedClient& revoked : access_.take_revoked()) {
     users_.replica->client_revoked(revoked);
   }
@@ -180,6 +184,7 @@ void Credentials::summarize_presented() {
 void Credentials::tick(int64_t wall_ms) {
   const int64_t now_s = wall_ms / 1'000;
   access_.tick(now_s);
+  end_revoked_clients();
   expiry_.set_outdated(kPeerPortName, are_secrets_outdated_);
   for (const auto& [name, port] : ports_) {
     expiry_.note(name, port.keys->expiry(), now_s);

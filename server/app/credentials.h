@@ -70,6 +70,7 @@ class Credentials {
   void watch_keys(const std::string& port, const Keys& keys, const std::function<void()>& renewed);
   void follow_client_keys(bool has_trust_changed);
   void summarize_presented();
+  void end_revoked_clients();
   void use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets, bool is_rekeying);
 
   const config::Config& config_;

@@ -117,6 +117,16 @@ class Tenants(MachinesCase):
             await_that(lambda: set(self.leases()) == set(owners.values()), 'its lease is gone')
             self.assertEqual(holders['other'].get_children('/billing'), ['other'])
 
+    def test_the_revocation_of_an_unconfined_client_frees_its_long_leases_later(self):
+        machine = self.machine()
+        machine.init()
+        machine.restart_with('maxSessionTimeout=6000')
+        self.serve([machine])
+        self.other.call('LeaseGrant', ttl=3600)
+        kept = self.billing.call('LeaseGrant', ttl=3600)['id']
+        machine.tool('client', 'other', '--revoke')
+        await_that(lambda: set(self.leases()) == {kept}, 'its lease is gone')
+
     def test_a_hard_quota_binds_it_without_a_setting(self):
         machine = self.machine()
         machine.init()

@@ -16,8 +16,8 @@ from topoctl.tool import DEADLINE, PATIENT, make_path, run_tool, topoctl_binary,
 
 KEYSPACE = '/vitess/global/keyspaces/commerce'
 # These print no JSON, or are only groups of other commands.
-WITHOUT_JSON = {'acl', 'cell', 'leader', 'member', 'takeover', 'completion', 'help', 'lock',
-                'proxy'}
+WITHOUT_JSON = {'acl', 'cell', 'leader', 'member', 'quota', 'takeover', 'completion', 'help',
+                'lock', 'proxy'}
 # The nested fields of these commands depend on the machine's load.
 OPAQUE = {'doctor', 'record', 'top'}
 

@@ -74,8 +74,9 @@ std::string sentence_of(const client::Error& error) {
     // What a server says that has no room for it.
     case ErrorCode::kSystemError:
       return path +
-             "the server cannot write, probably because a disk or its memory is full, or this "
-             "client's prefix has used up its share: run `topoctl doctor`. Deletes may still work";
+             "the server cannot write, probably because a disk or its memory is full: run `topoctl "
+             "doctor`. Deletes may still work. A confined client also gets this error when its "
+             "prefix has used up its share";
     default: return error.text();
   }
 }

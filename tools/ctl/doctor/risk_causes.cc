@@ -128,8 +128,7 @@ constexpr CauseRow kRows[] = {
     {kPrefixShareOfWatches, same_id(kPrefixShare), kWarning,
      "the clients of this prefix get no new watches, because theirs take {heldBytes} at one member",
      "press w in `topoctl top` to find the client that leaks, and restart it. To list them: "
-     "topoctl "
-     "watches {$path}"},
+     "topoctl watches {$path}"},
     {kBackupOld, own_id("backup.old", "a restore would lose all writes since the last good backup"),
      kWarning, "the last backup is {ageMs} old, but backups used to run every {everyMs}",
      Advice("check the backup job's log (`journalctl -u 'topod-backup@*'`). If you stopped it on "

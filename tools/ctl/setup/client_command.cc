@@ -539,9 +539,9 @@ Command client_command() {
       "revocation, and must repeat --prefix. Only an explicit option widens the access.\n\n"
       "Issue on a member, as root or as the server's user. Listing and revoking also work with an\n"
       "admin certificate. In a deployment, a revocation is copied to every cell. It also ends the\n"
-      "client's sessions and leases. If their member has restarted since their last use, or runs "
-      "an\n"
-      "earlier release, they only expire; `topoctl sessions` lists such leases without a client.",
+      "client's sessions and leases: at once if it is confined, and otherwise unless a new\n"
+      "certificate resumes them within maxSessionTimeout. If their member has restarted, or runs\n"
+      "an earlier release, they only expire. `topoctl sessions` lists such leases.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
       "topoctl client prometheus --flags prometheus >> prometheus.yml\n"
