@@ -26,7 +26,8 @@ void RevokedLeases::add_prefix(const std::string& prefix) {
   }
   if (leases.empty()) return;
   const size_t eighths = parts_.config.self.value() * 3 % 8;
-  std::ranges::rotate(leases, leases.begin() + static_cast<ptrdiff_t>(leases.size() * eighths / 8));
+  const auto first = leases.begin() + static_cast<ptrdiff_t>(leases.size() * eighths / 8);
+  std::rotate(leases.begin(), first, leases.end());
   certain_.insert(certain_.end(), leases.begin(), leases.end());
 }
 
