@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "storage/atomic_file.h"
 
 namespace topod::storage {
-namespace {}  // namespace
 
 class SimulatedFile final : public File {
  public:
@@ -147,7 +147,9 @@ Result<> SimulatedFileSystem::call(const char* operation, const std::string& pat
         if (name == path) resolve_sectors(*node);
       }
     }
-    if (crashed_ && plan_->then) plan_->then();
+    const bool drops_draft =
+        std::string_view(operation) == "remove" && path.ends_with(kDraftSuffix);
+    if (crashed_ && plan_->then && !drops_draft) plan_->then();
     return io_failure(operation, path, fate.code);
   }
   if (const int code = act(); code != 0) return io_failure(operation, path, code);

@@ -49,7 +49,8 @@ class SimulatedFileSystem final : public FileSystem {
   [[nodiscard]] uint64_t calls() const;
   // What the last call was, for messages: operation and path.
   [[nodiscard]] std::string last_call() const;
-  // `then` may throw, for a program that gets no further.
+  // `then` may throw, for a program that gets no further. It is not called for the removal of a
+  // draft, which a destructor makes.
   void crash_at_call(uint64_t number, CallPhase phase, std::function<void()> then = {});
   // The call fails with this errno. A failed write or sync leaves any part of it on the medium.
   void fail_call(uint64_t number, int code);
