@@ -30,9 +30,9 @@ class ClientAccess {
   };
   // Returns what has changed since the last call.
   [[nodiscard]] Change follow(const state::State& state);
-  // Returns the revoked clients whose sessions and leases must end now. A client that is not
-  // confined first has the longest session timeout to resume them with a new certificate, as a
-  // proxy does. Revocations from before the start of this server are not returned.
+  // Returns the revoked clients whose sessions and leases must end now. A confined client is due at
+  // once. Any other client is due after the longest session timeout, so that a proxy can resume its
+  // sessions with a new certificate. Revocations from before this server's start are not returned.
   [[nodiscard]] std::vector<replica::RevokedClient> take_revoked();
   // Of the file that `digestUsersFile` names.
   void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }

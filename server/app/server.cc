@@ -357,7 +357,7 @@ void Server::turn() {
   recorder_->turn_took(now.monotonic_us - began_us);
   slow_turns_->turn_ended(began_us, now.monotonic_us, loop_->take_slowest_request(),
                           replica_->take_heaviest_entry());
-  // An election needs this loop's answers at once.
+  // Yielding the core without a leader would delay the election.
   const bool may_yield = more_to_do_ && replica_->serving();
   core_sharing_.turn_ended(began_us, now.monotonic_us, may_yield, replica_->in_flight());
   const int64_t now_ms = now.monotonic_ms();

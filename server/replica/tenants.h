@@ -4,8 +4,8 @@
 // less than four times what is still free. One tenant therefore stops at about three quarters of a
 // limit, the largest of several stops first, and all stop before the limit is reached. This rule
 // applies to the memory limit, and again to the share of watches. Data and leases are the same on
-// every member. Connections, sessions and watches count at the member that serves them. What is
-// free is judged by the fullest voter.
+// every member. Connections, sessions and watches count at the member that serves them. The free
+// memory is that of the fullest voter.
 #pragma once
 
 #include <cstddef>
@@ -56,7 +56,7 @@ class Tenant {
   // A tenant with few connections may always open another, for example to delete its data.
   [[nodiscard]] bool admits_connection() const;
   [[nodiscard]] bool admits_watch() const;
-  // Returns what it is refused although it holds more than a little, if anything.
+  // Returns the share that this tenant has used up, if any. A very small tenant is never reported.
   [[nodiscard]] std::optional<ExceededShare> exceeded_share() const;
 
  private:
