@@ -251,6 +251,8 @@ void EtcdReads::execute(Read read) {
     case EtcdMethod::kRange: {
       Job job{std::move(read)};
       if (step(job, kFirstStepBytes)) break;
+      // A turn begins only two long ranges, or a flood of them would slow down all other requests.
+      answers_.count_work(limits::kTurnWorkBytes / 2);
       if (!jobs_.empty()) job.range.reset();
       const fairness::Requester requester = calls_.requester_of(job.read.stream.connection);
       jobs_.add(requester, std::move(job));

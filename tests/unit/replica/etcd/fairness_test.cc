@@ -68,6 +68,23 @@ TEST_F(EtcdNeighbors, AListingTakesTurnsWithThePagesOfAnotherConnection) {
   EXPECT_LE(answers_before(EtcdMethod::kRange, page_from(kKeys / 2)), 2);
 }
 
+TEST_F(EtcdNeighbors, ATurnBeginsOnlyTwoOfManyLongRanges) {
+  etcd::RangeRequest range = page_from(0);
+  range.set_serializable(true);
+  Replica& replica = ensemble_.replica(follower_);
+  const auto work_of_turn_with = [&](int ranges) {
+    const uint64_t before = replica.state().work.total();
+    flood(EtcdMethod::kRange, range, ranges);
+    (void)replica.output();
+    replica.finish_turn();
+    return replica.state().work.total() - before;
+  };
+  work_of_turn_with(1);  // This range takes the one step that a running range gets.
+  const uint64_t of_one = work_of_turn_with(1);
+  EXPECT_GT(of_one, 0U);
+  EXPECT_EQ(work_of_turn_with(100), 2 * of_one);
+}
+
 TEST_F(EtcdNeighbors, ARenewalWaitsForNoRange) {
   etcd::LeaseKeepAliveRequest renewal;
   renewal.set_id(grant(quiet_, 60));
