@@ -50,14 +50,15 @@ Requester FairOrder::begin_turn(Flow& flow) {
 }
 
 // The charge counts from the present, so a member that `take_if` has passed over saves nothing up.
-void FairOrder::charge(ConnectionId id, uint64_t units) {
+void FairOrder::charge(ConnectionId id, uint64_t client_units, uint64_t connection_units) {
   const auto found = flows_.find(id);
   if (found == flows_.end()) return;
   Flow& flow = found->second;
   Client& client = *flow.client;
-  units = std::max<uint64_t>(units, 1);
-  move_to(flow, client.flows_waiting, client.now + std::min(units, kConnectionDebtMax));
-  move_to(client, clients_waiting_, std::max(client.start, now_) + units);
+  const uint64_t debt = std::clamp<uint64_t>(connection_units, 1, kConnectionDebtMax);
+  move_to(flow, client.flows_waiting, client.now + debt);
+  move_to(client, clients_waiting_,
+          std::max(client.start, now_) + std::max<uint64_t>(client_units, 1));
 }
 
 void FairOrder::stop_waiting(Flow& flow) {

@@ -39,7 +39,8 @@ class FairOrder {
   template <class Test>
   [[nodiscard]] std::optional<Requester> take_if(const Test& may_go);
   // Charges work to a connection that `take` has returned, and to its client.
-  void charge(ConnectionId id, uint64_t units);
+  void charge(ConnectionId id, uint64_t units) { charge(id, units, units); }
+  void charge(ConnectionId id, uint64_t client_units, uint64_t connection_units);
   // Ends the wait of a connection without a turn. Its charges remain.
   void withdraw(ConnectionId id);
   // Forgets a connection. Every connection that was ever added must be removed when it closes.

@@ -39,6 +39,9 @@ class FairQueue {
     return pop(order_.take_if(may_go));
   }
   void charge(ConnectionId id, uint64_t units) { order_.charge(id, units); }
+  void charge(ConnectionId id, uint64_t client_units, uint64_t connection_units) {
+    order_.charge(id, client_units, connection_units);
+  }
 
   // The items of a paused connection are not taken.
   void set_paused(const Requester& requester, bool is_paused) {

@@ -69,7 +69,11 @@ void Forwarding::admit_queued(Moment now) {
   while (window_.has_room()) {
     auto next = queue_.take();
     if (!next) return;
-    queue_.charge(next->requester.connection, next->item.work);
+    // A connection's next write waits until each busy connection of its client has caught up with
+    // this charge. After a large write, the full charge could take seconds.
+    const uint64_t work = next->item.work;
+    queue_.charge(next->requester.connection, work,
+                  std::min(work, fairness::LogWindow::kLightWork));
     Admitted& admitted =
         admit(std::move(next->item), next->requester, Admitted::Room::kWindow, now);
     // Concatenated messages are decoded as one.

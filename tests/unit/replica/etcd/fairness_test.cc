@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "server/fairness/log_window.h"
 #include "server/replica/etcd/long_jobs.h"
 #include "tests/unit/replica/etcd/fixture.h"
 
@@ -98,6 +99,20 @@ TEST_F(EtcdNeighbors, APutWaitsForAtMostTwoHeavyTransactions) {
     EXPECT_LE(answers_before(EtcdMethod::kPut, put_of("/quiet", "v")), 2) << writes;
     EXPECT_TRUE(ensemble_.await([&] { return ensemble_.replica(follower_).etcd().calls() == 0; }));
   }
+}
+
+TEST_F(EtcdNeighbors, ALargeWriteDelaysTheNextOneOfItsConnectionOnlyBriefly) {
+  flood(EtcdMethod::kPut, put_of("/flooded", "v"), 2'000);
+  const EtcdStream large{quiet_.connection, quiet_.last_stream += 2};
+  const Moment now = ensemble_.now(follower_);
+  ensemble_.replica(follower_).etcd(now).message(
+      large, EtcdMethod::kPut, put_of("/quiet", std::string(500'000, 'x')).SerializeAsString(),
+      now);
+  const int before_small = answers_before(EtcdMethod::kPut, put_of("/quiet", "v"));
+  const auto& answers = ensemble_.etcd_answers;
+  const auto before_large =
+      std::ranges::find(answers, large, &EtcdAnswer::stream) - answers.begin();
+  EXPECT_NEAR(static_cast<double>(before_small - before_large), fairness::LogWindow::kLightWork, 3);
 }
 
 TEST_F(EtcdNeighbors, ACancelledWriteThatWaitsForItsAdmissionIsDropped) {
