@@ -83,7 +83,7 @@ class EtcdClients {
   // Takes the remaining times and the renewals of leases from the leader's reply.
   void take_lease_status(const peer::SyncReply& reply, Moment now) {
     reads_.take_lease_status(reply, now);
-    revoked_.take_lease_status(reply, now);
+    revoked_.take_lease_status(reply);
   }
   // Releases the reads of this confirmation. Returns false for the number of a ZooKeeper client.
   bool synced(uint64_t number) { return reads_.synced(number); }

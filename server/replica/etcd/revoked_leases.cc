@@ -10,8 +10,9 @@ namespace topod::replica {
 namespace {
 constexpr size_t kRevokedPerBatch = 500;
 constexpr int64_t kBatchPatienceMs = 5'000;
-// A renewal reaches the leader, and the leader's reply this server, within this time.
-constexpr int64_t kRenewalSlackMs = 1'000;
+// Two servers may disagree so much about the time since one renewal, because their clocks are
+// coarse.
+constexpr int64_t kClockSlackMs = 30;
 }  // namespace
 
 // Every member does this, because any of them may fail or be too old. Each begins elsewhere in the
@@ -46,9 +47,10 @@ void RevokedLeases::ask_leader(Moment now) {
     doubtful_.pop_front();
   }
   const size_t count = std::min(doubtful_.size(), kRevokedPerBatch);
+  asked_ms_ = now.monotonic_ms();
   if (parts_.tracker.is_active()) {
     for (size_t i = 0; i < count; ++i) {
-      judge_first(parts_.tracker.left_ms(doubtful_.front().lease, now), now);
+      judge_first(parts_.tracker.left_ms(doubtful_.front().lease, now));
     }
     return;
   }
@@ -58,21 +60,23 @@ void RevokedLeases::ask_leader(Moment now) {
   if (count > 0) parts_.syncs.ask(++last_number_, {}, leases);
 }
 
-void RevokedLeases::take_lease_status(const peer::SyncReply& reply, Moment now) {
+void RevokedLeases::take_lease_status(const peer::SyncReply& reply) {
   if (asked_ == 0 || reply.number() != last_number_) return;
   if (static_cast<size_t>(reply.left_ms_size()) != asked_) return;
-  for (const int64_t left_ms : reply.left_ms()) judge_first(left_ms, now);
+  for (const int64_t left_ms : reply.left_ms()) judge_first(left_ms);
   asked_ = 0;
 }
 
-// A new leader renews every lease, so a lease from before an election is left to expire.
-void RevokedLeases::judge_first(int64_t left_ms, Moment now) {
+// The leader had this server's renewal before `renewed_ms`, and answers after `asked_ms_`. A
+// shorter idle time therefore proves a later renewal. A new leader renews every lease, so a lease
+// from before an election is left to expire.
+void RevokedLeases::judge_first(int64_t left_ms) {
   const Doubtful first = doubtful_.front();
   doubtful_.pop_front();
   const state::Session* const lease = parts_.state.sessions.find(first.lease);
   if (lease == nullptr) return;
   const int64_t idle_ms = state::lifetime_ms(*lease) - left_ms;
-  if (idle_ms + kRenewalSlackMs >= now.monotonic_ms() - first.renewed_ms) {
+  if (idle_ms + kClockSlackMs >= asked_ms_ - first.renewed_ms) {
     certain_.push_back(first.lease);
   }
 }

@@ -30,7 +30,7 @@ class RevokedLeases {
   // Submits the next batch once the last one has been applied.
   void tick(Moment now);
   // Takes the remaining times from the leader's reply, if that is the awaited one.
-  void take_lease_status(const peer::SyncReply& reply, Moment now);
+  void take_lease_status(const peer::SyncReply& reply);
 
  private:
   struct Doubtful {
@@ -39,12 +39,13 @@ class RevokedLeases {
   };
 
   void ask_leader(Moment now);
-  void judge_first(int64_t left_ms, Moment now);
+  void judge_first(int64_t left_ms);
   void revoke_batch(Moment now);
 
   const EtcdParts parts_;
   std::deque<Doubtful> doubtful_;
   size_t asked_ = 0;  // So many of `doubtful_` are in the request to the leader.
+  int64_t asked_ms_ = 0;
   uint64_t last_number_ = kEtcdNumbers | (kEtcdNumbers >> 1);  // above those of etcd reads
   std::deque<SessionId> certain_;
   SessionId last_submitted_;

@@ -139,7 +139,7 @@ TEST_F(Revocation, SparesALeaseThatAnotherClientHasRenewedAtAnotherMember) {
     leaked.push_back(grant(open_as(member, "old"), 3'600));
     taken_over.push_back(grant(open_as(member, "old"), 3'600));
   }
-  ensemble_.advance(3'000);
+  ensemble_.advance(100);
   Client& successor = open_as(6 - leader_ - follower_, "new");
   for (const int64_t lease : taken_over) {
     etcd::LeaseKeepAliveRequest renewal;
