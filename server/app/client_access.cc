@@ -63,6 +63,13 @@ std::set<std::string> ClientAccess::prefixes() const {
   return prefixes;
 }
 
+std::vector<std::string> ClientAccess::names() const {
+  std::vector<std::string> names;
+  names.reserve(list_.clients.size());
+  for (const auto& [name, client] : list_.clients) names.push_back(name);
+  return names;
+}
+
 void ClientAccess::tick(int64_t now_s) {
   constexpr int64_t kSecondsPerDay = 86'400;
   now_s_ = now_s;

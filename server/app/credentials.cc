@@ -154,6 +154,7 @@ void Credentials::follow_client_list() {
   expiry_.set_clients(access_.list());
   follow_client_keys(change == ClientAccess::Change::kAuthorities);
   users_.replica->set_listed_prefixes(access_.prefixes());
+  users_.replica->set_listed_names(access_.names());
   end_revoked_clients();
 }
 

@@ -287,12 +287,13 @@ std::string Administration::lease_line(const state::Session& lease) const {
   const auto renewal = renewals.find(lease.id);
   const bool is_used_here = renewal != renewals.end();
   if (!is_used_here && !replica_.tracker().is_active()) return "";
-  return fmt::format("lease={:#x} ttlMs={} keys={} idleMs={} prefix={} client={}\n",
-                     static_cast<uint64_t>(lease.id.value()), state::lifetime_ms(lease),
-                     lease.ephemerals.size(),
-                     is_used_here ? clock_.now().monotonic_ms() - renewal->second.monotonic_ms : -1,
-                     replica_.tenants().prefix_of(lease.id),
-                     is_used_here ? net_.describe(renewal->second.connection).peer : "");
+  return fmt::format(
+      "lease={:#x} ttlMs={} keys={} idleMs={} prefix={} user={} client={}\n",
+      static_cast<uint64_t>(lease.id.value()), state::lifetime_ms(lease), lease.ephemerals.size(),
+      is_used_here ? clock_.now().monotonic_ms() - renewal->second.monotonic_ms : -1,
+      replica_.tenants().prefix_of(lease.id),
+      is_used_here ? escaped(replica_.tenants().name_of(renewal->second.user.client)) : "",
+      is_used_here ? net_.describe(renewal->second.connection).peer : "");
 }
 
 // As in wchc, each client is followed by its keys. An asterisk marks the prefix of a range.

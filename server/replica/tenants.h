@@ -90,6 +90,10 @@ class Tenants {
   [[nodiscard]] bool is_listed(const std::string& prefix) const {
     return listed_.contains(Confinement(prefix).lease_mark());
   }
+  // Takes the names in the list of clients.
+  void set_names(const std::vector<std::string>& names);
+  // Returns the listed name of the client that has this certificate, or an empty text.
+  [[nodiscard]] std::string name_of(ClientId client) const;
   // Returns the listed prefix that a lease belongs to, or an empty text.
   [[nodiscard]] std::string prefix_of(SessionId lease) const;
 
@@ -98,6 +102,7 @@ class Tenants {
   const state::State& state_;
   std::map<std::string, Tenant> tenants_;   // those that have connected to this member
   std::map<uint32_t, std::string> listed_;  // by the marks of their leases
+  std::map<ClientId, std::string> names_;
 };
 
 }  // namespace topod::replica

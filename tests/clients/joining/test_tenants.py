@@ -107,6 +107,7 @@ class Tenants(MachinesCase):
         self.assertEqual({name: (listed[lease]['prefix'], listed[lease]['keys'])
                           for name, lease in owners.items()},
                          {'billing': ('/billing', 1), 'reports': ('/billing', 0), 'other': ('', 0)})
+        self.assertEqual([listed[lease]['user'] for lease in owners.values()], list(owners))
         holders = {}
         for name, client in ('billing', self.billing), ('other', self.other):
             holders[name] = self.enterContext(client.session(timeout_ms=60_000))

@@ -12,8 +12,8 @@ constexpr Advice kFindDelay =
     "compare the load and the fsync latency of the members with `topoctl top`; if those are "
     "normal, check the network between them for delay and packet loss";
 constexpr Advice kEnforceQuota =
-    "set enforceQuota=true on every member and restart them, or confine the client: topoctl client "
-    "NAME --prefix {$path}";
+    "set enforceQuota=true on every member and restart them, or confine every client that writes "
+    "there: topoctl client NAME --prefix {$path}";
 
 constexpr CauseRow kRows[] = {
     // Effects on clients

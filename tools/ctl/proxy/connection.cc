@@ -186,7 +186,7 @@ void Connection::guard_session() {
   if (is_established_ && parts_.cluster.member()) return;
   if (choice_) session_deadline_.confirm(ms_of(choice_->contact));
   if (session_deadline_.is_over(ms_of(Clock::now()), session_->timeout_ms())) {
-    return close("no member has answered for so long that the session may expire");
+    return close("no member has served this session for so long that it may expire");
   }
   guard_.start(kGuardInterval, [this] { guard_session(); });
 }

@@ -69,6 +69,7 @@ struct ListedLease {
   std::string prefix;
   // These describe its latest grant or renewal that a member remembers.
   std::optional<int64_t> idle_ms;
+  std::string user;  // a name in the list of clients
   std::string client;
   std::string server;
   std::optional<uint32_t> server_id;
@@ -90,6 +91,7 @@ void read_leases(const std::string& listing, const MemberReport& member,
     const int64_t idle_ms = parse_number(fields["idleMs"]).value_or(-1);
     if (idle_ms < 0 || idle_ms >= lease.idle_ms.value_or(INT64_MAX)) continue;
     lease.idle_ms = idle_ms;
+    lease.user = fields["user"];
     lease.client = fields["client"];
     lease.server = member.address;
     lease.server_id = member.id;
@@ -100,7 +102,8 @@ void read_leases(const std::string& listing, const MemberReport& member,
 void add_lease(const std::string& id, const ListedLease& lease, Table& table, Json& json) {
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   const std::string what = "lease" + (lease.prefix.empty() ? "" : " of " + lease.prefix) +
-                           " with " + count_text(static_cast<size_t>(lease.keys), "key");
+                           " with " + count_text(static_cast<size_t>(lease.keys), "key") +
+                           (lease.user.empty() ? "" : ", used by " + lease.user);
   table.add({id, or_dash(lease.client), or_dash(lease.server), "-", std::to_string(lease.ttl_ms),
              "0", what});
   json.push_back({{"session", id},
@@ -114,6 +117,7 @@ void add_lease(const std::string& id, const ListedLease& lease, Table& table, Js
                   {"last", "lease"},
                   {"keys", lease.keys},
                   {"prefix", lease.prefix},
+                  {"user", lease.user},
                   {"idleMs", lease.idle_ms ? Json(*lease.idle_ms) : Json()}});
 }
 
