@@ -7,6 +7,7 @@ and etcd's client uses all members.
 
 import contextlib
 import json
+import os
 import pathlib
 import signal
 import statistics
@@ -94,19 +95,23 @@ def measure(system, vitess, writer, fault):
 
 
 class Tenant:
-    """A confined client of the global ensemble."""
+    """A confined client of the global ensemble. It and that ensemble use only the given cores."""
 
-    def __init__(self, deployment, command):
+    def __init__(self, deployment, command, cores):
+        core_list = ','.join(map(str, cores))
         self.members = deployment.members('global')
         for member in self.members:
             with open(deployment.directory / member.name / 'topod.cfg', 'a') as config:
                 config.write(f'\nmaxMemoryBytes={TENANT_CAP_BYTES}\n')
             send_signal(member.pids(), signal.SIGHUP)
+            for pid in member.pids():
+                subprocess.run(['taskset', '-a', '-c', '-p', core_list, str(pid)], check=True,
+                               stdout=subprocess.DEVNULL)
         deployment.on_member('global-1', 'client', 'tenant', '--prefix', '/tenant',
                              '--out', deployment.keys)
         own = deployment.keys / 'tenant.pem'
-        self.command = [*command, f'-ca={deployment.keys}/ca.pem', f'-certificate={own}',
-                        f'-key={own}']
+        self.command = ['taskset', '-c', core_list, *command, f'-ca={deployment.keys}/ca.pem',
+                        f'-certificate={own}', f'-key={own}']
         self.rates = []
         with self.generator(TOPOD) as generator:
             generator.ask('connect', connections=1)
@@ -120,16 +125,17 @@ class Tenant:
     def misbehaving(self, *_):
         """Leaks until the servers refuse that, and goes on trying beside a flood of writes."""
         with contextlib.ExitStack() as stack:
-            generators = []
-            for product, operation, connections, window in (TENANT_FLOOD, *TENANT_LEAKS):
-                generators.append(stack.enter_context(self.generator(product)))
-                generators[-1].ask('start-flood', operation=operation, connections=connections,
-                                   window=window)
-            flood, *leaks = generators
-            for leak in leaks:
+            def start(product, operation, connections, window):
+                generator = stack.enter_context(self.generator(product))
+                generator.ask('start-flood', operation=operation, connections=connections,
+                              window=window)
+                return generator
+
+            for leak in [start(*one) for one in TENANT_LEAKS]:
                 if not any(leak.ask('count-flood', seconds=1)['failures']
                            for _ in range(LEAK_SECONDS_MAX)):
                     raise CellError("the tenant's leak has reached no limit")
+            flood = start(*TENANT_FLOOD)
             counted = flood.ask('count-flood', seconds=1)
             self.rates.append(counted['operations'] / counted['seconds'])
             yield
@@ -140,11 +146,15 @@ def run_beside_tenant(setting, rounds, command):
     subprocess.run([REPOSITORY / 'tools/setup', 'tests', 'vitess'], check=True)
     print_header('a planned reparent', 'usually', 'beside the tenant', "the tenant's writes",
                  'failed reparents', 'failed inserts', 'goal')
+    # Vitess gets cores of its own. Otherwise any busy process would slow MySQL as much as a flood.
+    cores = sorted(os.sched_getaffinity(0))
+    half = len(cores) // 2
     for plugin in 'etcd2', 'zk2':
         table = ProcessTable(pathlib.Path(tempfile.mkdtemp(prefix='vitess-')))
         try:
+            os.sched_setaffinity(0, cores[:half] or cores)
             system = OnTopod(table, setting.topod, plugin)
-            tenant = Tenant(system.deployment, command)
+            tenant = Tenant(system.deployment, command, cores[half:])
             with Writer(table['vtgate'].port) as writer:
                 seconds, succeeded, errors = zip(*(
                     measure(system, Vitess(table), writer, fault)
@@ -155,6 +165,7 @@ def run_beside_tenant(setting, rounds, command):
                       str(succeeded.count(False)), str(sum(errors)),
                       f'twice: {verdict(beside <= 2 * usual and all(succeeded))}')
         finally:
+            os.sched_setaffinity(0, cores)
             remove(table)
 
 
