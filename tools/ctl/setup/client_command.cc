@@ -540,10 +540,9 @@ Command client_command() {
       "Issue on a member, as root or as the server's user. Listing and revoking also work with an\n"
       "admin certificate. In a deployment, a revocation is copied to every cell. It also ends the\n"
       "client's sessions and leases: at once if it is confined, and otherwise unless a new\n"
-      "certificate resumes them within maxSessionTimeout. They only expire if their member runs "
-      "an\n"
-      "earlier release, or has restarted. So do leases that were not renewed since the leader\n"
-      "changed. `topoctl sessions` lists the leases, and who has used them.",
+      "certificate resumes them within maxSessionTimeout. They are left to expire if their\n"
+      "member has restarted or runs an earlier release, and so are leases from before a change\n"
+      "of leader. `topoctl sessions` lists each lease with its last client.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
       "topoctl client prometheus --flags prometheus >> prometheus.yml\n"
