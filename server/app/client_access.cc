@@ -8,6 +8,14 @@
 
 namespace topod::server {
 
+namespace {
+
+ClientId id_of_certificate(const std::string& name) {
+  return replica::client_of(state::kSchemeX509, "CN=" + name);
+}
+
+}  // namespace
+
 ClientAccess::Change ClientAccess::follow(const state::State& state) {
   if (config_.client_tls.authority_file.empty()) return Change::kNone;
   if (std::exchange(applied_, state.applied) == state.applied) return Change::kNone;
@@ -40,8 +48,7 @@ void ClientAccess::note_revocations(const join::ClientList& before) {
     const std::string& prefix = client.rights.prefix;
     const int64_t due_s = prefix.empty() ? now_s_ + config_.max_session_timeout_ms / 1'000 + 1 : 0;
     revoked_.insert({due_s,
-                     {{replica::client_of(state::kSchemeX509, "CN=" + name),
-                       replica::client_of(state::kSchemeDigest, name)},
+                     {{id_of_certificate(name), replica::client_of(state::kSchemeDigest, name)},
                       client.revoked_s,
                       prefix.empty() || is_in_use(prefix) ? "" : prefix}});
   }
@@ -63,10 +70,9 @@ std::set<std::string> ClientAccess::prefixes() const {
   return prefixes;
 }
 
-std::vector<std::string> ClientAccess::names() const {
-  std::vector<std::string> names;
-  names.reserve(list_.clients.size());
-  for (const auto& [name, client] : list_.clients) names.push_back(name);
+std::map<ClientId, std::string> ClientAccess::names() const {
+  std::map<ClientId, std::string> names;
+  for (const auto& [name, client] : list_.clients) names[id_of_certificate(name)] = name;
   return names;
 }
 

@@ -43,7 +43,8 @@ class ClientAccess {
   [[nodiscard]] bool is_in_deployment() const { return is_in_deployment_; }
   [[nodiscard]] tls::Withdrawn withdrawn() const { return list_.withdrawn(); }
   [[nodiscard]] std::set<std::string> prefixes() const;
-  [[nodiscard]] std::vector<std::string> names() const;
+  // Returns the listed names, by the ids of their certificates.
+  [[nodiscard]] std::map<ClientId, std::string> names() const;
   // Who may log in by digest. Nothing: whoever says so.
   [[nodiscard]] std::optional<state::DigestUsers> digest_users() const;
 

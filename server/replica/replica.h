@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -124,7 +125,9 @@ class Replica {
   }
   // Takes the prefixes in the list of clients.
   void set_listed_prefixes(const std::set<std::string>& prefixes) { tenants_.set_listed(prefixes); }
-  void set_listed_names(const std::vector<std::string>& names) { tenants_.set_names(names); }
+  void set_listed_names(std::map<ClientId, std::string> names) {
+    tenants_.set_names(std::move(names));
+  }
   // Ends the sessions and leases of a revoked client. The driver has closed its connections.
   void client_revoked(const RevokedClient& revoked) {
     clients_.close_sessions_of(revoked);

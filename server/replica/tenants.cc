@@ -1,7 +1,5 @@
 #include "server/replica/tenants.h"
 
-#include "server/replica/connection.h"
-
 #include <utility>
 
 namespace topod::replica {
@@ -91,11 +89,6 @@ std::vector<ExceededShare> Tenants::exceeding() const {
 void Tenants::set_listed(const std::set<std::string>& prefixes) {
   listed_.clear();
   for (const std::string& prefix : prefixes) listed_[Confinement(prefix).lease_mark()] = prefix;
-}
-
-void Tenants::set_names(const std::vector<std::string>& names) {
-  names_.clear();
-  for (const std::string& name : names) names_[client_of(state::kSchemeX509, "CN=" + name)] = name;
 }
 
 std::string Tenants::name_of(ClientId client) const {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "proto/ids.h"
@@ -90,8 +91,8 @@ class Tenants {
   [[nodiscard]] bool is_listed(const std::string& prefix) const {
     return listed_.contains(Confinement(prefix).lease_mark());
   }
-  // Takes the names in the list of clients.
-  void set_names(const std::vector<std::string>& names);
+  // Takes the names in the list of clients, by the ids of their certificates.
+  void set_names(std::map<ClientId, std::string> names) { names_ = std::move(names); }
   // Returns the listed name of the client that has this certificate, or an empty text.
   [[nodiscard]] std::string name_of(ClientId client) const;
   // Returns the listed prefix that a lease belongs to, or an empty text.
