@@ -186,11 +186,7 @@ void MemberLinks::end_turn(const replica::Replica& replica) {
 }
 
 void MemberLinks::follow(const replica::Replica& replica) {
-  // A follower that catches up passes through configurations whose members may be long gone. The
-  // leader's UP_TO_DATE may arrive several turns before the follower has applied those entries.
-  const zab::Follower* following = replica.zab().following();
-  if (following != nullptr && !following->up_to_date()) return;
-  if (following != nullptr && replica.state().applied < following->barrier()) return;
+  if (replica::is_catching_up(replica)) return;
   const zab::Membership& membership = replica.zab().membership();
   if (replica.zab().members_revision() == followed_) return;
   followed_ = replica.zab().members_revision();

@@ -15,6 +15,13 @@ std::vector<state::ConfiguredMember> known_members(
   return known;
 }
 
+// The leader's UP_TO_DATE may arrive several turns before the last missed entry is applied.
+bool is_catching_up(const Replica& replica) {
+  const zab::Follower* follower = replica.zab().following();
+  return follower != nullptr &&
+         (!follower->up_to_date() || replica.state().applied < follower->barrier());
+}
+
 std::set<ServerId> departed_servers(const Replica& replica,
                                     const std::vector<state::ConfiguredMember>& file,
                                     bool begins_empty) {

@@ -16,6 +16,10 @@ namespace topod::replica {
 [[nodiscard]] std::vector<state::ConfiguredMember> known_members(
     const Replica& replica, const std::vector<state::ConfiguredMember>& file);
 
+// Returns whether this server follows a leader and has not yet applied the history that it missed.
+// That history has configurations whose members may be long gone, so the links stay as they are.
+[[nodiscard]] bool is_catching_up(const Replica& replica);
+
 // Servers that have left the ensemble, and are not dialed though a file or a peer still names them.
 // The set is empty while this server misses a leader, because its own members may be outdated. It
 // is also empty if half of the voters of the file have left and `begins_empty` is set: with empty

@@ -458,6 +458,7 @@ std::set<ServerId> Member::departed_servers() const {
 
 // As server/app/member_links.h does it.
 void Member::link_with_members() {
+  if (replica::is_catching_up(process_->replica)) return;
   const uint64_t revision = process_->replica.zab().members_revision();
   if (revision == process_->followed) return;
   process_->followed = revision;

@@ -2,8 +2,10 @@
 // that has just been voted out, or an observer.
 #include <gtest/gtest.h>
 
+#include <string>
 #include <vector>
 
+#include "server/replica/known_members.h"
 #include "tests/unit/replica/reconfiguration_fixture.h"
 
 namespace topod::replica {
@@ -64,6 +66,24 @@ TEST_F(Newcomers, AreNotMadeVotersBeforeTheyKnowTheirEnsemble) {
   ensemble().run();
   ensemble().rejoin(3);
   EXPECT_TRUE(ensemble().await([&] { return ensemble().leader() > 1; }));
+}
+
+// The newcomer applies one entry in each turn, so it already has the leader's UP_TO_DATE when it
+// passes through the configuration that names server 4. It must not dial that server.
+TEST_F(Newcomers, AreCatchingUpUntilTheyHaveAppliedTheLatestConfiguration) {
+  found(3, 2);
+  ensemble().crash(5);
+  change({4}, {});
+  for (int i = 0; i < 20; ++i) ensemble().write(1, "/n" + std::to_string(i));
+  change({}, {4});
+  ensemble().crash(4);
+  ensemble().advance(1'000);
+  ensemble().config(5).apply_budget = 1;
+  ensemble().start(5);
+  ASSERT_TRUE(ensemble().await([&] { return zab(5).leader() && is_voter(4, 5); }));
+  EXPECT_TRUE(is_catching_up(ensemble().replica(5)));
+  ASSERT_TRUE(ensemble().await_agreement());
+  EXPECT_FALSE(is_catching_up(ensemble().replica(5)));
 }
 
 class LostVoter : public Newcomers, public testing::WithParamInterface<int> {};
