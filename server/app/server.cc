@@ -359,6 +359,7 @@ void Server::turn() {
                           replica_->take_heaviest_entry());
   // Yielding the core without a leader would delay the election.
   const bool may_yield = more_to_do_ && replica_->serving();
+  core_sharing_.note_handshakes(listener_->stats().handshakes, now.monotonic_us);
   core_sharing_.turn_ended(began_us, now.monotonic_us, may_yield, replica_->in_flight());
   const int64_t now_ms = now.monotonic_ms();
   // Turns that apply nothing share one check of the memory and the disk in each millisecond.
