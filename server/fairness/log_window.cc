@@ -16,8 +16,10 @@ constexpr int64_t kSharedForUs = 1'000'000;
 constexpr int64_t kAssumedWriteUs = 25;
 constexpr int64_t kFarOffFactor = 8;
 constexpr int64_t kProbePeriodMs = 10'000;
-// The first probe may still wait behind the entries of other members.
-constexpr int kProbes = 2;
+// The first probes may still wait behind the entries of other members. The probes also last until a
+// member that applies late has drained its window, because it must find an empty log, too.
+constexpr int kProbesMin = 2;
+constexpr int64_t kProbingMinUs = 50'000;
 }  // namespace
 
 void LogWindow::admitted(const Entry& entry) {
@@ -29,14 +31,17 @@ void LogWindow::applied(const Entry& entry, int64_t now_us) {
   if (entry.number <= measures_after_) return;
   const int64_t delay_us = now_us - entry.admitted_us;
   base_us_ = std::min(base_us_, delay_us);
-  if (probes_left_ == 0) {
+  if (!probes_) {
     if (entry.number > round_after_) end_round(delay_us, now_us);
     return;
   }
-  if (entry.number <= probes_after_) return;
+  if (entry.number <= probes_->after) return;
+  if (++probes_->count == 1) probes_->began_us = entry.admitted_us;
   // The delay of a heavy entry is mostly its own work.
-  if (entry.work <= kLightWork) probed_us_ = std::min(probed_us_, delay_us);
-  if (--probes_left_ == 0 && probed_us_ != kUnknownUs) base_us_ = probed_us_;
+  if (entry.work <= kLightWork) probes_->shortest_us = std::min(probes_->shortest_us, delay_us);
+  if (probes_->count < kProbesMin || now_us - probes_->began_us < kProbingMinUs) return;
+  if (probes_->shortest_us != kUnknownUs) base_us_ = probes_->shortest_us;
+  probes_.reset();
 }
 
 void LogWindow::end_round(int64_t delay_us, int64_t now_us) {
@@ -66,10 +71,8 @@ void LogWindow::note_log_time(int64_t time_ms) {
   const int64_t period = time_ms / kProbePeriodMs;
   if (std::exchange(period_, period) == period) return;
   if (!std::exchange(is_period_full_, false)) return;
-  probes_left_ = kProbes;
+  probes_ = Probes{.after = last_number_};
   follows_probes_ = true;
-  probes_after_ = last_number_;
-  probed_us_ = kUnknownUs;
 }
 
 void LogWindow::note_writer(ClientId client, int64_t now_us) {

@@ -40,9 +40,11 @@ class LogWindow {
       : size_max_(size_max), size_(std::min(kFirstSize, size_max)) {}
 
   // An entry of any size is admitted while this is true.
-  [[nodiscard]] bool has_room() const { return work_ < (probes_left_ > 0 ? 1 : size_); }
+  [[nodiscard]] bool has_room() const { return work_ < (probes_ ? 1 : size_); }
   // Reports that an entry must wait for room.
-  void note_full() { is_round_full_ = is_period_full_ = true; }
+  void note_full() {
+    if (!probes_) is_round_full_ = is_period_full_ = true;
+  }
   void admitted(const Entry& entry);
   // Frees the room of an admitted entry, whether or not it has reached the log.
   void released(const Entry& entry) { work_ -= entry.work; }
@@ -60,6 +62,14 @@ class LogWindow {
  private:
   static constexpr int64_t kUnknownUs = std::numeric_limits<int64_t>::max();
   static constexpr uint64_t kFirstSize = 256;
+
+  // Probes are entries that pass the log alone, to measure the base delay.
+  struct Probes {
+    uint64_t after = 0;  // the last entry before them
+    int count = 0;
+    int64_t began_us = 0;
+    int64_t shortest_us = kUnknownUs;  // the delay of a light one
+  };
 
   void end_round(int64_t delay_us, int64_t now_us);
 
@@ -80,9 +90,7 @@ class LogWindow {
 
   int64_t period_ = 0;  // of the log's time
   bool is_period_full_ = false;
-  int probes_left_ = 0;             // entries that are still to pass the log alone
-  uint64_t probes_after_ = 0;       // the last entry before them
-  int64_t probed_us_ = kUnknownUs;  // the shortest delay of a light one
+  std::optional<Probes> probes_;
 };
 
 }  // namespace topod::fairness

@@ -20,7 +20,8 @@ class FloodedLog {
     std::vector<uint64_t> work;  // of each member
   };
 
-  explicit FloodedLog(size_t members) : windows_(members, LogWindow(uint64_t{1} << 20)) {}
+  explicit FloodedLog(size_t members)
+      : windows_(members, LogWindow(uint64_t{1} << 20)), unapplied_(members) {}
 
   // Only the first `busy` members write.
   Period run(int64_t seconds, size_t busy) {
@@ -29,13 +30,13 @@ class FloodedLog {
     int64_t busy_us = 0;
     while (now_us_ < end_us) {
       for (size_t member = 0; member < busy; ++member) admit(member);
-      const InLog first = log_.front();
-      log_.pop_front();
+      const size_t member = next_to_apply();
+      const InLog first = unapplied_[member].front();
+      unapplied_[member].pop_front();
       now_us_ = std::max(now_us_, first.applied_us);
-      for (LogWindow& window : windows_) {
-        window.note_log_time(first.entry.admitted_us / 1'000);
-        window.note_writer(ClientId(first.entry.number % clients), now_us_);
-      }
+      windows_[member].note_log_time(first.entry.admitted_us / 1'000);
+      windows_[member].note_writer(ClientId(first.entry.number % clients), now_us_);
+      if (member != first.member) continue;
       windows_[first.member].released(first.entry);
       windows_[first.member].applied(first.entry, now_us_);
       busy_us += static_cast<int64_t>(first.entry.work) * kUnitUs;
@@ -48,6 +49,7 @@ class FloodedLog {
   }
 
   int64_t base_us = 1'000;
+  int64_t lag_us = 0;  // The last member applies each entry so much later.
   uint64_t entry_work = 8;
   uint64_t clients = 2;
 
@@ -65,13 +67,22 @@ class FloodedLog {
       const LogWindow::Entry entry{++last_number_, entry_work, now_us_};
       window.admitted(entry);
       free_us_ = std::max(free_us_, now_us_) + static_cast<int64_t>(entry_work) * kUnitUs;
-      log_.push_back({member, entry, free_us_ + base_us});
+      for (std::deque<InLog>& log : unapplied_) log.push_back({member, entry, free_us_ + base_us});
+      unapplied_.back().back().applied_us += lag_us;
     }
     window.note_full();
   }
 
+  [[nodiscard]] size_t next_to_apply() const {
+    const auto due_us = [](const std::deque<InLog>& log) {
+      return log.empty() ? INT64_MAX : log.front().applied_us;
+    };
+    return static_cast<size_t>(std::ranges::min_element(unapplied_, {}, due_us) -
+                               unapplied_.begin());
+  }
+
   std::vector<LogWindow> windows_;
-  std::deque<InLog> log_;
+  std::vector<std::deque<InLog>> unapplied_;  // by each member
   uint64_t last_number_ = 0;
   int64_t now_us_ = 1'000'000'000;
   int64_t free_us_ = 0;
@@ -83,6 +94,26 @@ TEST(LogWindow, KeepsTheLogBusyWithAShortQueueForAsLongAsAFloodLasts) {
   const FloodedLog::Period period = log.run(120, 3);
   EXPECT_GT(period.utilization, 0.99);
   EXPECT_LT(period.longest_delay_us, 6'000);
+}
+
+// If the others refilled the log before the last member's probes, its base delay would grow.
+TEST(LogWindow, TheQueueStaysShortThoughAMemberAppliesLate) {
+  FloodedLog log(3);
+  log.lag_us = 5'000;
+  log.run(1, 3);
+  EXPECT_GT(log.run(122, 3).utilization, 0.99);
+  // These seconds lie between two probes. The window allows twice the base delay and a margin.
+  EXPECT_LT(log.run(5, 3).longest_delay_us, 2 * (log.base_us + log.lag_us) + 3'000);
+}
+
+TEST(LogWindow, WritesThatWaitForProbesCauseNoFurtherProbes) {
+  LogWindow window(1'000);
+  window.note_full();
+  window.note_log_time(10'000);
+  window.admitted({1, 1, 0});
+  ASSERT_FALSE(window.has_room());
+  window.note_full();
+  EXPECT_FALSE(window.is_in_use());
 }
 
 TEST(LogWindow, AllowsALongerQueueOnlyWhileOneClientWritesAlone) {
