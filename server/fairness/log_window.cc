@@ -16,8 +16,8 @@ constexpr int64_t kSharedForUs = 1'000'000;
 constexpr int64_t kAssumedWriteUs = 25;
 constexpr int64_t kFarOffFactor = 8;
 constexpr int64_t kProbePeriodMs = 10'000;
-// The first probes may still wait behind the entries of other members. The probes also last until a
-// member that applies late has drained its window, because it must find an empty log, too.
+// The first probes may still wait behind the entries of other members. Probing also lasts long
+// enough for a lagging member to drain its window, so that its probes find an empty log as well.
 constexpr int kProbesMin = 2;
 constexpr int64_t kProbingMinUs = 50'000;
 }  // namespace

@@ -41,7 +41,7 @@ class LogWindow {
 
   // An entry of any size is admitted while this is true.
   [[nodiscard]] bool has_room() const { return work_ < (probes_ ? 1 : size_); }
-  // Reports that an entry must wait for room.
+  // Reports that an entry must wait for room. A wait for a probe says nothing about the window.
   void note_full() {
     if (!probes_) is_round_full_ = is_period_full_ = true;
   }
@@ -65,10 +65,10 @@ class LogWindow {
 
   // Probes are entries that pass the log alone, to measure the base delay.
   struct Probes {
-    uint64_t after = 0;  // the last entry before them
+    uint64_t after = 0;  // the number of the last entry before the probes
     int count = 0;
     int64_t began_us = 0;
-    int64_t shortest_us = kUnknownUs;  // the delay of a light one
+    int64_t shortest_us = kUnknownUs;  // the shortest delay of a light probe
   };
 
   void end_round(int64_t delay_us, int64_t now_us);

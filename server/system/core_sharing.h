@@ -23,7 +23,7 @@ class CoreSharing {
       : clock_(clock), yield_(std::move(yield)) {}
 
   // Takes the number of TLS handshakes since the start. The loop does not yield during a storm of
-  // them, because their threads would keep the core for a whole time slice.
+  // handshakes, because their threads would keep the core for a whole time slice.
   void note_handshakes(uint64_t handshakes, int64_t now_us) {
     const auto added = static_cast<int64_t>(handshakes - std::exchange(handshakes_, handshakes));
     storm_end_us_ =
@@ -47,8 +47,9 @@ class CoreSharing {
   static constexpr int64_t kRunUs = 200;
   // More writes wait for each other rather than for a core, and yielding would only slow them down.
   static constexpr size_t kFewWrites = 128;
-  // Each handshake suspends yielding for so long, but a storm only this long after its end.
+  // Each handshake adds this time to the suspension of yielding.
   static constexpr int64_t kHandshakeUs = 10'000;
+  // Yielding resumes at most this long after the last handshake.
   static constexpr int64_t kStormTailUs = 200'000;
 
   const Clock& clock_;
