@@ -52,6 +52,8 @@ constexpr int64_t kTickMsMax = 100;
 constexpr int64_t kMemberTickMsMax = 50;
 // After this time a stop no longer waits for clients that do not read their replies.
 constexpr auto kStopMax = milliseconds(5'000);
+// A stop first serves waiting requests for at most so many turns, because a flood never ends.
+constexpr int kLastTurnsMax = 256;
 constexpr auto kRecordMax = milliseconds(1'000);
 
 // The disk's content is unknown after an error; the next start reads it again.
@@ -390,6 +392,7 @@ int Server::run() {
   if (!stopping_) readiness_.emplace(config_, *replica_, service_manager_, now_ms);
   while (!stopping_) turn();
   dismiss_proxies();
+  serve_waiting_requests();
   stop_serving();
   do {
     turn();
@@ -566,6 +569,16 @@ void Server::dismiss_proxies() {
   replica_->etcd(clock_.now()).announce_stop();
   more_to_do_ = true;
   while (replica_->etcd().has_proxies() && clock_.now().monotonic_ms() < deadline_ms) turn();
+}
+
+// Requests that arrived before the signal may still wait for their turn. One idle turn proves
+// nothing, because it may have resumed a connection whose socket is read only in the next.
+void Server::serve_waiting_requests() {
+  for (int turns = 0, idle_turns = 0; turns < kLastTurnsMax && idle_turns < 2; ++turns) {
+    more_to_do_ = true;
+    turn();
+    idle_turns = more_to_do_ ? 0 : idle_turns + 1;
+  }
 }
 
 void Server::stop_serving() {

@@ -1,6 +1,7 @@
 """A member is asked to stop (SIGTERM) in the middle of its own clients' work: whatever it has read
 is answered, and each client goes on with its session at the first other member that it asks."""
 
+import signal
 import threading
 import unittest
 
@@ -8,7 +9,7 @@ from harness import records
 from harness.codes import Flags
 from harness.ensemble import Ensemble
 from harness.slow_disk import SlowDiskMember
-from harness.wire import Closed, WireClient
+from harness.wire import DEADLINE, Closed, WireClient
 
 CLIENTS = 4
 WINDOW = 64
@@ -96,6 +97,18 @@ class StopTest(unittest.TestCase):
 
     def test_of_a_follower(self):
         self.check_stop_of(self.ensemble.others(self.ensemble.leader())[0])
+
+    def test_requests_that_wait_for_their_turn_are_answered(self):
+        member = self.ensemble.others(self.ensemble.leader())[0]
+        with WireClient(member) as client:
+            client.exists('/')
+            member.pause()
+            # These requests fit into the socket's buffer, and take several turns.
+            xids = client.send_all([records.exists('/')] * 2_000)
+            member.process.send_signal(signal.SIGTERM)
+            member.resume()
+            self.assertEqual([client.receive_reply().xid for _ in xids], xids)
+        self.assertEqual(member.process.wait(DEADLINE), 0)
 
 
 class SilentNameServerTest(unittest.TestCase):
