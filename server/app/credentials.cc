@@ -106,16 +106,19 @@ void Credentials::watch_peer_keys(net::PeerMesh& mesh) {
   if (const Keys& keys = mesh.keys().stores()) {
     watch_keys(kPeerPortName, keys, [&mesh] { mesh.renew_distrusted_links(); });
   }
+  mesh_ = &mesh;
+}
+
+void Credentials::watch_peer_secrets() {
   const std::string own = config_.peer_secret_file;
   const std::string next = config_.peer_secret_next_file;
   if (own.empty() && next.empty()) return;
-  const auto load = [this, &mesh, own, next]() -> Reloaded {
+  const auto load = [this, own, next]() -> Reloaded {
     const bool is_rekeying = config::mark_of(join::rekey_file(own)) != config::FileMark{};
     net::PeerSecrets secrets;
     secrets.own = TRY(read_secret_file(own, false));
     secrets.next = TRY(read_secret_file(next, true));
-    return
-        [this, &mesh, secrets, is_rekeying](bool) { use_peer_secrets(mesh, secrets, is_rekeying); };
+    return [this, secrets, is_rekeying](bool) { use_peer_secrets(secrets, is_rekeying); };
   };
   const auto failed = [this](const std::string& why) {
     are_secrets_outdated_ = true;
@@ -128,15 +131,16 @@ void Credentials::watch_peer_keys(net::PeerMesh& mesh) {
   reloader_.add({.marks = marks, .load = load, .failed = failed});
 }
 
-void Credentials::use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets,
-                                   bool is_rekeying) {
+void Credentials::use_peer_secrets(const net::PeerSecrets& secrets, bool is_rekeying) {
   are_secrets_outdated_ = false;
-  if (secrets != mesh.keys().secrets()) {
+  if (std::exchange(peer_secrets_, secrets) != secrets) {
     system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "peer",
                 "new secrets are in force for new links",
                 {{"file", config_.peer_secret_file}, {"acceptsNext", !secrets.next.empty()}});
   }
-  if (mesh.keys().set_secrets(secrets, is_rekeying)) mesh.renew_distrusted_links();
+  if (mesh_ != nullptr && mesh_->keys().set_secrets(secrets, is_rekeying)) {
+    mesh_->renew_distrusted_links();
+  }
   // An operator on this machine authenticates with a key that is derived from the peer secret.
   if (config::members_may_change(config_)) {
     users_.replica->set_operator_keys(config::operator_keys(secrets.own, secrets.next));

@@ -46,6 +46,9 @@ class Credentials {
   [[nodiscard]] Result<std::shared_ptr<http::Tokens>> load_http_tokens();
   // Call before `logins` first reads its files.
   void watch_logins(loop::LoginAdapter& logins);
+  // The operator's keys and the peer port always use the same secrets.
+  void watch_peer_secrets();
+  // Call when the peer port opens, which a server that starts alone does later or never.
   void watch_peer_keys(net::PeerMesh& mesh);
   // Call before the loop runs.
   void connect(const Users& users) { users_ = users; }
@@ -57,6 +60,7 @@ class Credentials {
   void reload() { reloader_.reload_all(); }
   void set_users_of_file(const state::DigestUsers& users);
 
+  [[nodiscard]] const net::PeerSecrets& peer_secrets() const { return peer_secrets_; }
   [[nodiscard]] const std::vector<admin::CertificateStats>& stats() const {
     return expiry_.stats();
   }
@@ -71,12 +75,14 @@ class Credentials {
   void follow_client_keys(bool has_trust_changed);
   void summarize_presented();
   void end_revoked_clients();
-  void use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets, bool is_rekeying);
+  void use_peer_secrets(const net::PeerSecrets& secrets, bool is_rekeying);
 
   const config::Config& config_;
   Users users_;
   CertificateExpiry expiry_;
   std::map<std::string, Port> ports_;  // those with TLS keys, by name
+  net::PeerMesh* mesh_ = nullptr;
+  net::PeerSecrets peer_secrets_{config_.peer_secret, config_.peer_secret_next};
   bool are_secrets_outdated_ = false;
   std::string client_ca_;  // the name of the built-in CA, if the client port trusts it
   uint64_t presented_version_ = 0;

@@ -73,6 +73,7 @@ Result<std::vector<HostPort>> places_of(std::vector<HostPort> addresses) {
 Result<> MemberLinks::open(std::vector<HostPort> addresses) {
   net::PeerOptions options = peer_options(config_, identity_);
   options.listen = std::move(addresses);
+  options.secrets = credentials_.peer_secrets();
   options.door = [this](net::PeerLink& link, std::string_view request) {
     join_service_.join_requested(link.shared_from_this(), request, mesh_->keys().secrets().own);
   };

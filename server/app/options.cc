@@ -75,7 +75,6 @@ net::PeerOptions peer_options(const config::Config& config,
   net::PeerOptions peers;
   peers.self = config.server_id;
   peers.instance = identity.instance;
-  peers.secrets = {config.peer_secret, config.peer_secret_next};
   peers.tls = {.dials = config.dials_peers_by_tls,
                .accepts = config.dials_peers_by_tls || config.peer_port_takes_both,
                .accepts_plain = !config.dials_peers_by_tls || config.peer_port_takes_both,

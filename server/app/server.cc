@@ -16,7 +16,6 @@
 #include "server/config/changes.h"
 #include "server/config/config_node.h"
 #include "server/config/last_members.h"
-#include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
 #include "server/loop/network_backup.h"
@@ -104,6 +103,7 @@ Result<> Server::start() {
   data.feature_level = config_.feature_level_max;
   TRY(load(data));
   credentials_.connect({&*replica_, listener_.get()});
+  credentials_.watch_peer_secrets();
   TRY(prepare_logins());
   credentials_.follow_client_list();
   TRY(links_.listen(data.identity));
@@ -538,9 +538,6 @@ void Server::take_config(const config::LoadResult& result) {
   }
   const system::LogLevel level = config_.log_level;
   const config::Changes changes = config::take_changes(config_, result->config);
-  if (config::members_may_change(config_)) {
-    replica_->set_operator_keys(config::operator_keys(result->config));
-  }
   apply_limits();
   administration_->words_changed();
   monitoring_.words_changed();

@@ -82,6 +82,7 @@ class Server {
   void set_restart_error(const std::string& error);
   void begin_stop(int signal);
   void dismiss_proxies();
+  void serve_waiting_requests();
   void stop_serving();
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }

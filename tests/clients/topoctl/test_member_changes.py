@@ -1,17 +1,20 @@
 """topoctl member on the machines of members: the secret of these permits it, newcomers tell where
 they are, and one goes on alone when a majority is gone."""
 
+import hmac
 import re
+import signal
 import socket
 import subprocess
 import unittest
+from pathlib import Path
 
 from ensemble.changing import CONFIG_PATH, ChangingEnsemble
 from ensemble.changing_server import await_changeable
-from harness.awaiting import DEADLINE_S, await_that
+from harness.awaiting import DEADLINE_S, await_log, await_that
 from harness.ensemble import Ensemble
 from harness.server import REPOSITORY
-from harness.wire import WireClient
+from harness.wire import RequestFailed, WireClient
 
 from .tool import PATIENT, run_tool, topoctl_binary
 
@@ -85,6 +88,27 @@ class OnAMachineOfAMember(ChangesCase):
             refused = self.tool('member', 'add', line, '--yes', '--topod-config',
                                 folder / config, code=5)
             self.assertIn(words, refused.err)
+
+    def test_a_secret_that_the_peer_port_does_not_use_permits_nothing(self):
+        self.begin(1)
+        server = self.ensemble[1]
+        secret = Path(server.config['peerSecretFile'])
+        old = secret.read_bytes().strip()
+        unreadable = secret.with_name('next')
+        server.config['peerSecretNextFile'] = unreadable
+        server.restart()
+
+        def authenticate(text):
+            with WireClient(server) as client:
+                client.auth('operator', hmac.digest(text, b'operator', 'sha256').hex().encode())
+
+        secret.write_text('the new secret')
+        unreadable.mkdir(0o700)
+        server.process.send_signal(signal.SIGHUP)
+        await_log(server, 'cannot load the new peer secrets')
+        await_log(server, 'configuration reloaded')
+        authenticate(old)
+        self.assertRaisesRegex(RequestFailed, 'auth_failed', authenticate, b'the new secret')
 
     def test_who_does_not_run_is_not_waited_for_for_ever(self):
         self.begin(1)
