@@ -124,6 +124,8 @@ class EtcdMember(Server):
                 f'--listen-client-urls={clients}', f'--advertise-client-urls={clients}',
                 # etcd recommends this. Otherwise gRPC over TLS passes through Go's HTTP server.
                 f'--listen-client-http-urls=http://{self.host}:{self.http_port}',
+                # etcd keeps every revision, so large writes can exceed its default quota of 2 GiB.
+                f'--quota-backend-bytes={8 << 30}',
                 *(f'--{prefix}{flag}' for prefix in ('', 'peer-') for flag in tls)], ENVIRONMENT
 
     def _serves(self) -> bool:
