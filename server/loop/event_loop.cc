@@ -64,6 +64,8 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
   const int64_t began_ms = system::coarse_ms();
   const replica::ClientStats& stats = replica_.clients().stats();
   const uint64_t sent = stats.sent;
+  const state::LongAnswers& long_answers = replica_.clients().long_answers();
+  const uint64_t encoded_bytes = long_answers.encoded_bytes();
   replica_.frame(id, frame, now());
   const int64_t reply_bytes = stats.sent == sent ? 0 : stats.last_reply_bytes;
   if (unobserved_frames_ > 0 || observer_ == nullptr) {
@@ -77,7 +79,10 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
     header.read(reader);
     slowest_ = {ms, id, header.op};
   }
-  intake_.note_request(static_cast<size_t>(std::max<int64_t>(reply_bytes, 0)), 0);
+  // A long reply is encoded once for all its readers, and sending it has a budget of its own.
+  const auto bytes = static_cast<size_t>(std::max<int64_t>(reply_bytes, 0));
+  const bool is_long = bytes >= state::kLongAnswerBytes;
+  intake_.note_request(is_long ? long_answers.encoded_bytes() - encoded_bytes : bytes, 0);
   return intake_.may_continue(id, /*is_etcd=*/false);
 }
 

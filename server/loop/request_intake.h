@@ -43,9 +43,9 @@ class RequestIntake {
   // Returns true if the socket may be read now. Otherwise `ClientNet::read_socket` follows.
   [[nodiscard]] bool may_read_socket(ConnectionId id);
   void note_socket_read(size_t bytes) { units_ += kSocketUnits + bytes / kBytesPerUnit; }
-  // Counts a request, with the bytes of its reply and the keys that it has visited so far.
-  void note_request(size_t reply_bytes, uint64_t keys) {
-    units_ += kRequestUnits + reply_bytes / kBytesPerUnit + keys / kKeysPerUnit;
+  // Counts a request, with the bytes that it has encoded and the keys that it has visited so far.
+  void note_request(size_t encoded_bytes, uint64_t keys) {
+    units_ += kRequestUnits + encoded_bytes / kBytesPerUnit + keys / kKeysPerUnit;
   }
   // Returns true if the connection's next request may follow at once. Otherwise
   // `ClientNet::resume_reading` or `EtcdNet::resume_etcd` follows.

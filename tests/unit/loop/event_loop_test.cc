@@ -625,6 +625,22 @@ TEST_F(LongRequests, ForTheSameZnodeAreAnsweredWithTheSameBytes) {
             net_.sent[clients[1]].substr(20, kLongBytes));
 }
 
+// All vtgates read the VSchema when it changes, and a small request may arrive behind them.
+TEST_F(LongRequests, ForTheSameZnodeCostTheTurnOnlyOneEncoding) {
+  create_long(1);
+  const std::vector<ConnectionId> clients = connect_many(50);
+  const ConnectionId other = connect();
+  loop_.end_turn();
+  get_data(clients.front(), 1, "/n1");
+  EXPECT_FALSE(loop_.may_read_socket(other));
+  for (int turn = 0; turn < 2; ++turn) loop_.end_turn();
+  for (const ConnectionId client : clients) {
+    ASSERT_TRUE(loop_.may_read_socket(client));
+    get_data(client, 2, "/n1");
+  }
+  EXPECT_TRUE(loop_.may_read_socket(other));
+}
+
 TEST_F(LongRequests, ForManyZnodesTakeManyTurnsAndKeepNobodyElseWaiting) {
   constexpr int32_t kCount = 40;
   create_long(kCount);
