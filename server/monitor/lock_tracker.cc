@@ -69,7 +69,8 @@ void LockTracker::restart(const state::State& state, int64_t now_us) {
         tree.fields(slot).kind != state::NodeKind::kEphemeral) {
       present.push_back(tree.id(slot));
     }
-    return true;
+    // Most znodes are leaves in other directories, and a start must not visit them all again.
+    return tree.name(slot) == "locks" || tree.subtree(slot).znodes > tree.child_count(slot) + 1U;
   });
   std::sort(present.begin(), present.end());
   for (const NodeId id : present) {

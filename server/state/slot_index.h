@@ -34,8 +34,11 @@ class SlotIndex {
     while (bucket_count_ < slots) split();
   }
 
-  // Some time before `insert`: in a large index the bucket is in no cache.
-  void prefetch(uint32_t hash) const { __builtin_prefetch(&bucket(bucket_of(hash))); }
+  // Some time before `insert`: in a large index the bucket is in no cache. GCC drops a call
+  // of this function as having no effect, unless it is inlined first.
+  [[gnu::always_inline]] void prefetch(uint32_t hash) const {
+    __builtin_prefetch(&bucket(bucket_of(hash)));
+  }
   // The slot that `find` looks at first, or kEnd.
   [[nodiscard]] uint32_t first(uint32_t hash) const { return bucket(bucket_of(hash)); }
   void insert(uint32_t slot) {
