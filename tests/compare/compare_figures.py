@@ -12,6 +12,7 @@ import statistics
 import subprocess
 import sys
 import time
+from typing import Any
 
 import compare_failover
 import compare_servers
@@ -189,6 +190,9 @@ class OpenLoop(Throughput):
         return super().run(side) | {'rate': self.rate}
 
 
+REST_SECONDS = 30
+
+
 class Loaded:
     """Many znodes: what they cost in memory, and how soon they are served after a restart."""
 
@@ -217,13 +221,27 @@ class Loaded:
                       'bytes_anonymous': self.per_znode(after, before, 'RssAnon'),
                       'bytes_file': self.per_znode(after, before, 'RssFile')}
             server.stop()
-            values['disk_mib'] = sum(path.stat().st_blocks
-                                     for path in server.data_dir.rglob('*')) / 2048
+            values['disk_mib'] = self.disk_mib(server)
             values['cold'] = compare_servers.drop_page_cache()
             values['restart_seconds'] = self.restart(server)
             restarted = compare_servers.settled_resident_bytes(server)
             values['bytes_after_restart'] = self.per_znode(restarted, before, 'VmRSS')
+            values['disk_at_rest_mib'] = self.disk_at_rest_mib(server)
             return values
+
+    @staticmethod
+    def disk_mib(server: Any) -> float:
+        return sum(path.stat().st_blocks for path in server.data_dir.rglob('*')) / 2048
+
+    def disk_at_rest_mib(self, server: Any) -> float:
+        """ZooKeeper purges all but three snapshots when it starts, and topod trims its idle WAL."""
+        server.stop()
+        if server.is_apache:
+            server.config['autopurge.purgeInterval'] = 1
+        server.start()
+        time.sleep(REST_SECONDS)
+        server.stop()
+        return self.disk_mib(server)
 
     def per_znode(self, after, before, kind):
         return (after[kind] - before[kind]) / self.setting.znodes
@@ -290,6 +308,7 @@ FIGURES = (
                       Row('of that anonymous', 'bytes_anonymous'),
                       Row('of that files mapped', 'bytes_file'),
                       Row('the data directory with them, MiB', 'disk_mib'),
+                      Row('the same at rest, MiB', 'disk_at_rest_mib'),
                       Row('cold restart to the first read, s', 'restart_seconds', at_most=1 / 4,
                           digits=2)),
            Loaded, rounds=3),
