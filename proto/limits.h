@@ -169,7 +169,7 @@ inline constexpr size_t kCheckpointMaxEntries = 16'384;
 inline constexpr size_t kCheckpointMaxBytes = size_t{32} * 1024 * 1024;
 // After-images that wait for the checkpoint before them; beyond it reading of writers pauses.
 inline constexpr size_t kMaxGatheredBytes = 4 * kCheckpointMaxBytes;
-inline constexpr size_t kTreeExtendBytes = size_t{64} * 1024 * 1024;  // in advance
+inline constexpr size_t kTreeExtendBytes = size_t{56} * 1024 * 1024;  // in advance
 inline constexpr size_t kMapBytes = size_t{64} * 1024 * 1024 * 1024;  // address space only
 // How far the map may be doubled when the tree has filled it.
 inline constexpr size_t kMapBytesMax = size_t{16} * 1024 * 1024 * 1024 * 1024;

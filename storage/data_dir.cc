@@ -103,7 +103,7 @@ Result<std::unique_ptr<FileLock>> lock_folder(FileSystem& files, const std::stri
   if (!written && written.error().kind != Error::kNoSpace) return tl::unexpected(written.error());
   // The number is only for messages, and on a full btrfs even an overwrite fails. No number is
   // better than that of an earlier process.
-  if (!written && file) (*file)->shrink(0);
+  if (!written && file) (*file)->truncate(0);
   return std::move(*lock);
 }
 

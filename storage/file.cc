@@ -67,25 +67,7 @@ void change_in_place(int descriptor) {
   ::ioctl(descriptor, FS_IOC_SETFLAGS, &flags);
 }
 
-// False for a btrfs file that was copied here without the attribute that `change_in_place` sets, or
-// that shares extents with a snapshot or a clone.
-bool changes_in_place(int descriptor) {
-  int flags = 0;
-  if (::ioctl(descriptor, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL) == 0) return false;
-  constexpr uint32_t kExtentsPerCall = 64;
-  std::vector<std::byte> memory(sizeof(fiemap) + kExtentsPerCall * sizeof(fiemap_extent));
-  auto* map = reinterpret_cast<fiemap*>(memory.data());
-  map->fm_extent_count = kExtentsPerCall;
-  do {
-    map->fm_length = FIEMAP_MAX_OFFSET - map->fm_start;
-    if (::ioctl(descriptor, FS_IOC_FIEMAP, map) != 0) return false;
-    for (const fiemap_extent& extent : std::span(&map->fm_extents[0], map->fm_mapped_extents)) {
-      if ((extent.fe_flags & FIEMAP_EXTENT_SHARED) != 0) return false;
-      map->fm_start = extent.fe_logical + extent.fe_length;
-    }
-  } while (map->fm_mapped_extents == kExtentsPerCall);
-  return true;
-}
+bool has_holes(const struct stat& status) { return status.st_blocks * S_BLKSIZE < status.st_size; }
 
 // The magic number of the file system that holds this file; 0 if there is no such file yet.
 uint32_t file_system_type(const std::string& path) {
@@ -122,7 +104,6 @@ class PosixFile final : public File {
   struct Mode {
     size_t block_bytes = kDirectAlignBytes;
     bool syncs_each_write = false;
-    bool is_on_btrfs = false;
   };
 
   PosixFile(Descriptor descriptor, std::string path, Mode mode)
@@ -143,12 +124,16 @@ class PosixFile final : public File {
     return mode_.syncs_each_write ? sync() : Result<>();
   }
 
-  [[nodiscard]] uint64_t overwritable_bytes(uint64_t wanted) const override {
-    struct statfs disk {};
-    if (!mode_.is_on_btrfs || ::fstatfs(descriptor_.get(), &disk) != 0) return wanted;
-    const uint64_t free = disk.f_bavail * static_cast<uint64_t>(disk.f_bsize);
-    const uint64_t usable = free - std::min(free, kFreeMarginBytes);
-    return usable >= wanted || changes_in_place(descriptor_.get()) ? wanted : usable;
+  [[nodiscard]] bool owns_blocks() const override {
+    struct stat status {};
+    if (::fstat(descriptor_.get(), &status) == 0 && has_holes(status)) return false;
+    // A snapshot or a copy shares all extents, so the first one tells.
+    alignas(fiemap) std::array<std::byte, sizeof(fiemap) + sizeof(fiemap_extent)> memory{};
+    auto* map = reinterpret_cast<fiemap*>(memory.data());
+    map->fm_length = FIEMAP_MAX_OFFSET;
+    map->fm_extent_count = 1;
+    return ::ioctl(descriptor_.get(), FS_IOC_FIEMAP, map) != 0 ||
+           (map->fm_extents[0].fe_flags & FIEMAP_EXTENT_SHARED) == 0;
   }
 
   [[nodiscard]] size_t block_bytes() const override { return mode_.block_bytes; }
@@ -183,10 +168,8 @@ class PosixFile final : public File {
     struct stat status {};
     if (::fstat(descriptor_.get(), &status) != 0) return io_failure("stat", path_);
     const auto present = static_cast<uint64_t>(status.st_size);
-    constexpr uint64_t kBlockBytes = 512;
-    const bool has_holes = static_cast<uint64_t>(status.st_blocks) * kBlockBytes < present;
     // XFS and others want as much free space as they are asked for, though the file has it already.
-    for (uint64_t at = has_holes ? 0 : present; at < size;) {
+    for (uint64_t at = has_holes(status) ? 0 : present; at < size;) {
       const uint64_t length = at < present ? std::min(kPieceBytes, present - at) : size - at;
       const int code = uninterrupted([&] {
         return ::fallocate(descriptor_.get(), 0, static_cast<off_t>(at),
@@ -203,14 +186,12 @@ class PosixFile final : public File {
     return {};
   }
 
-  void shrink(uint64_t size) override {
+  void truncate(uint64_t size) override {
     uninterrupted([&] { return ::ftruncate(descriptor_.get(), static_cast<off_t>(size)); });
   }
 
  private:
   static constexpr uint64_t kPieceBytes = 1024 * 1024;
-  // Free space that is not counted on, because other files are written at the same time.
-  static constexpr uint64_t kFreeMarginBytes = 8 * kPieceBytes;
 
   // Callers align to kDirectAlignBytes themselves.
   [[nodiscard]] bool is_aligned(uint64_t offset, std::span<const std::byte> bytes) const {
@@ -311,9 +292,7 @@ class PosixFileSystem final : public FileSystem {
     int bits = O_CLOEXEC | (flags.write ? O_RDWR : O_RDONLY);
     if (flags.create) bits |= O_CREAT | O_EXCL;
     PosixFile::Mode mode;
-    const uint32_t type = flags.write ? file_system_type(path) : 0;
-    mode.is_on_btrfs = type == BTRFS_SUPER_MAGIC;
-    mode.syncs_each_write = flags.durable && !honours_dsync(type);
+    mode.syncs_each_write = flags.durable && !honours_dsync(file_system_type(path));
     if (flags.durable && !mode.syncs_each_write) bits |= O_DSYNC;
     int fd = -1;
     if (flags.direct) fd = open_path(path, bits | O_DIRECT, flags.mode);
@@ -403,6 +382,7 @@ class PosixFileSystem final : public FileSystem {
   Result<uint64_t> free_bytes(const std::string& dir) override {
     struct statvfs status {};
     if (::statvfs(dir.c_str(), &status) != 0) return io_failure("statvfs", dir);
+    if (status.f_blocks == 0) return uint64_t{INT64_MAX};  // For example, ramfs has no size.
     return static_cast<uint64_t>(status.f_bavail) * status.f_frsize;
   }
 

@@ -3,8 +3,8 @@
 //
 // Guarantees: a sector of 512 bytes is written wholly or not at all; of writes that were not synced
 // any subset survives a crash; names that were created, renamed or removed are durable only after
-// `sync_dir`. After a failed write or sync the file's content is unknown and must be read again
-// from the disk: never retry.
+// `sync_dir`. Any call may fail for lack of space. After a failed write or sync, the bytes that
+// were not synced before are unknown. A repeated sync proves nothing: they must be written again.
 //
 // Threads: a File belongs to one thread at a time; a FileSystem may be used by any.
 #pragma once
@@ -67,9 +67,9 @@ class File {
   // Reserves blocks up to this size and makes it the file's size. What was not written reads as
   // zeros. `is_written_next`: where blocks cannot be reserved, that comes to the same.
   virtual Result<> allocate(uint64_t size, bool is_written_next = false) = 0;
-  // How many of `wanted` allocated bytes can be overwritten now. That is all of them unless the
-  // file is copy-on-write: then each write needs free space.
-  [[nodiscard]] virtual uint64_t overwritable_bytes(uint64_t wanted) const { return wanted; }
+  // False if the file has holes, or shares blocks with a snapshot or a copy. Removing it would then
+  // free less than its size.
+  [[nodiscard]] virtual bool owns_blocks() const { return true; }
   // The unit of direct I/O: a power of two from kDirectAlignBytes to kMaxBlockBytes. A write that
   // covers part of a block reads the rest of that block and writes it back unchanged.
   [[nodiscard]] virtual size_t block_bytes() const { return kDirectAlignBytes; }
@@ -77,8 +77,8 @@ class File {
   virtual Result<> set_owner(const FileOwner& /*owner*/) { return {}; }
 
   // ---- what a file need not be able to do: it only costs time or space -----------------------
-  // Gives the disk back what lies behind this size.
-  virtual void shrink(uint64_t /*size*/) {}
+  // Sets the size, and frees the blocks behind it.
+  virtual void truncate(uint64_t /*size*/) {}
 };
 
 // Held until it is destroyed, or the process ends in any way.

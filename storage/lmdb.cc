@@ -1,7 +1,9 @@
 #include "storage/lmdb.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -40,6 +42,8 @@ Error::Kind kind_of(int code) {
     case MDB_BAD_VALSIZE:
     case MDB_NOTFOUND: return Error::kDamaged;
     case ENOENT: return Error::kMissing;
+    case ENOSPC:
+    case EDQUOT: return Error::kNoSpace;
     default: return Error::kFailed;
   }
 }
@@ -74,15 +78,21 @@ std::string_view view_of(const MDB_val& value) {
 // block here. It fills that block, because btrfs stores a shorter file inline with its metadata and
 // then needs new space for every change. The last byte is padding in any lock table.
 Result<> make_lock_file(const std::string& folder) {
-  const std::string path = folder + "/lock.mdb";
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kFileMode);
+  const std::string path = folder + "/" + std::string(kLockFileName);
+  const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
   if (file < 0) return {};  // LMDB finds out the same
   static constexpr std::array<char, kLockFileBytes> kZeroPage{};
   const off_t from = std::clamp<off_t>(lseek(file, 0, SEEK_END), 0, kLockFileBytes - 1);
   const auto length = static_cast<size_t>(kLockFileBytes - from);
-  const int code = pwrite(file, kZeroPage.data(), length, from) < 0 ? errno : 0;
+  int code = pwrite(file, kZeroPage.data(), length, from) < 0 ? errno : 0;
+  // On older kernels, btrfs needs free space for a mapped write even if it has made that one.
+  void* const map = mmap(nullptr, kLockFileBytes, PROT_WRITE, MAP_SHARED, file, 0);
+  if (map != MAP_FAILED) {
+    if (code == 0 && madvise(map, 1, MADV_POPULATE_WRITE) != 0 && errno == EFAULT) code = ENOSPC;
+    munmap(map, kLockFileBytes);
+  }
   close(file);
-  if (code != ENOSPC && code != EDQUOT) return {};
+  if (kind_of(code) != Error::kNoSpace) return {};
   if (from == 0) unlink(path.c_str());
   return failure(folder, code, "open");
 }
@@ -222,6 +232,21 @@ size_t Environment::used_pages() const {
   MDB_envinfo info{};
   CHECK(mdb_env_info(env_.get(), &info) == MDB_SUCCESS);
   return info.me_last_pgno + 1;
+}
+
+uint64_t Environment::last_commit() const {
+  MDB_envinfo info{};
+  CHECK(mdb_env_info(env_.get(), &info) == MDB_SUCCESS);
+  return info.me_last_txnid;
+}
+
+bool Environment::is_at(const std::string& path) const {
+  int file = -1;
+  struct stat opened {};
+  struct stat named {};
+  return mdb_env_get_fd(env_.get(), &file) == MDB_SUCCESS && fstat(file, &opened) == 0 &&
+         stat(path.c_str(), &named) == 0 && opened.st_dev == named.st_dev &&
+         opened.st_ino == named.st_ino;
 }
 
 Result<size_t> Environment::free_pages() const {

@@ -26,6 +26,8 @@ namespace topod::storage::lmdb {
 // Programs call this first, before they touch any data.
 [[nodiscard]] Result<> check_library();
 
+inline constexpr std::string_view kLockFileName = "lock.mdb";
+
 class Transaction;
 
 class Environment {
@@ -62,7 +64,11 @@ class Environment {
   [[nodiscard]] size_t page_bytes() const;
   // Pages that have ever been used; the file need not be longer.
   [[nodiscard]] size_t used_pages() const;
-  // Those among them that the next commit may use: no reader needs them, nor would the last commit
+  // The id of the newest transaction in the file.
+  [[nodiscard]] uint64_t last_commit() const;
+  // Whether this path still names the open file.
+  [[nodiscard]] bool is_at(const std::string& path) const;
+  // The used pages that the next commit may use: no reader needs them, nor would the last commit
   // if it had to be gone back to.
   [[nodiscard]] Result<size_t> free_pages() const;
 

@@ -15,6 +15,9 @@ namespace topod::storage {
 
 namespace {
 
+// LMDB does not write a page that the same transaction frees again, so the file may end before it.
+constexpr uint64_t kUnwrittenPagesMax = uint64_t{1} << 17;
+
 constexpr uint32_t kLmdbMagic = 0xBEEFC0DE;
 constexpr uint32_t kDataVersion = 1;
 constexpr size_t kLmdb1MagicAt = 24;  // the page header of LMDB 1.0 is 8 bytes longer
@@ -153,6 +156,9 @@ Result<PageCounts> PageWalk::run() {
   TRY(walk_tree(meta.main_tree, TreeKind::kMain));
   // Last, so that a free page that is in use is reported as such.
   TRY(walk_tree(meta.free_tree, TreeKind::kFreeList));
+  if (counts_.pages > file_bytes_ / page_bytes_ && counts_.used + counts_.free != counts_.pages) {
+    return damage(last_page_, "lies beyond the end of the file, and is not free");
+  }
   return counts_;
 }
 
@@ -191,7 +197,8 @@ Result<Meta> PageWalk::read_metas() {
     return damage(&older == &first ? 0 : 1, "has a transaction id that does not fit the other's");
   }
   // Before memory is given to the bitmap.
-  if (newer.last_page < kMetaPages - 1 || newer.last_page >= file_bytes_ / page_bytes_) {
+  if (newer.last_page < kMetaPages - 1 ||
+      newer.last_page >= file_bytes_ / page_bytes_ + kUnwrittenPagesMax) {
     return damage(&newer == &first ? 0 : 1, "speaks of " + std::to_string(newer.last_page) +
                                                 " pages, the file has " +
                                                 std::to_string(file_bytes_ / page_bytes_));

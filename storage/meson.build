@@ -1,6 +1,7 @@
 # The log: storage/file is the only part that talks to the operating system about it.
 storage_sources = files(
   'file.cc',
+  'wal/disk_reserve.cc',
   'wal/history_reader.cc',
   'wal/log.cc',
   'wal/log_contents.cc',
@@ -20,6 +21,7 @@ storage_sources += files(
   'atomic_file.cc',
   'backup.cc',
   'checkpoint.cc',
+  'compaction.cc',
   'data_dir.cc',
   'descriptors.cc',
   'foreign_data.cc',

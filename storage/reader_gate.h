@@ -31,6 +31,10 @@ class ReaderGate {
     const std::lock_guard lock(mutex_);
     return closed_;
   }
+  [[nodiscard]] bool is_empty() const {
+    const std::lock_guard lock(mutex_);
+    return inside_ == 0;
+  }
   void open() {
     const std::lock_guard lock(mutex_);
     closed_ = false;

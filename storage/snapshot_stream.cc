@@ -143,11 +143,18 @@ Result<std::unique_ptr<SnapshotSink>> SnapshotSink::create(std::string tree_dir,
                    "the received tree has format " + std::to_string(meta->format_version) +
                        ", this topod knows " + std::to_string(kTreeFormatVersion));
   }
+  CheckpointMeta own = *meta;
+  own.server = self;
+  own.accepted_epoch = own.current_epoch = Epoch();
+  own.log_segment = own.log_offset_bytes = 0;
+  return create(std::move(tree_dir), options, own);
+}
+
+Result<std::unique_ptr<SnapshotSink>> SnapshotSink::create(std::string tree_dir,
+                                                           const Options& options,
+                                                           const CheckpointMeta& meta) {
   std::unique_ptr<SnapshotSink> sink(new SnapshotSink(std::move(tree_dir), options));
-  sink->meta_ = *meta;
-  sink->meta_.server = self;
-  sink->meta_.accepted_epoch = sink->meta_.current_epoch = Epoch();
-  sink->meta_.log_segment = sink->meta_.log_offset_bytes = 0;
+  sink->meta_ = meta;
   TRY(sink->open_environment());
   return sink;
 }

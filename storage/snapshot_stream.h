@@ -92,6 +92,9 @@ class SnapshotSink {
   // becomes `self`, its epochs and its place in the log are cleared.
   static Result<std::unique_ptr<SnapshotSink>> create(std::string tree_dir, const Options& options,
                                                       std::string_view encoded_meta, ServerId self);
+  // The same for a copy of this server's own tree, which keeps `meta` as it is.
+  static Result<std::unique_ptr<SnapshotSink>> create(std::string tree_dir, const Options& options,
+                                                      const CheckpointMeta& meta);
   ~SnapshotSink();
   SnapshotSink(const SnapshotSink&) = delete;
   SnapshotSink& operator=(const SnapshotSink&) = delete;

@@ -1,11 +1,13 @@
 #include "storage/store.h"
 
 #include <algorithm>
-#include <bit>
+#include <cerrno>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "proto/base/check.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage {
 
@@ -19,18 +21,21 @@ constexpr size_t kListPages = 64;
 
 // The log goes on meanwhile, and may need these: the segment that it prepares and one more.
 constexpr size_t kLogBytes = 2 * limits::kSegmentBytes;
-// Where files are copy-on-write, the tree leaves the log this much, for sessions and deletes.
-constexpr size_t kLogReserveBytes = limits::kSegmentBytes / 4;
+// The smallest step by which the file is extended.
+constexpr size_t kTreeExtendBytesMin = size_t{4} * 1024 * 1024;
+// The file leaves this much of the disk free, for the log and for blocks that are copied on write.
+constexpr size_t kLeftFreeBytes = size_t{32} * 1024 * 1024;
+// A disk is about to be full if it has less than this.
+constexpr size_t kShortDiskBytes = size_t{640} * 1024 * 1024;
+// A checkpoint of this size frees so many pages that the next one should reuse them.
+constexpr size_t kLargeCheckpointEntries = 4'096;
+constexpr size_t kLargeCheckpointBytes = size_t{8} * 1024 * 1024;
+// LMDB reports a short write as EIO. The disk is full if it cannot give this much more.
+constexpr size_t kProbeBytes = size_t{1} * 1024 * 1024;
+constexpr int kAttemptsWithSpace = 3;
 
-// A disk is about to be full if it has fewer of the largest steps left.
-constexpr size_t kShortDiskSteps = 8;
-
-// Pages that the transaction may take beyond the end of the file.
-size_t pages_estimate(const Checkpoint& checkpoint, const TreePages& pages, size_t page_bytes) {
-  const StoreSpace space{.pages = pages, .page_bytes = page_bytes};
-  return space.bytes_for(checkpoint.entries(), checkpoint.bytes()) / page_bytes + kFixedTreePages +
-         pages.all() / kPagesPerListPage;
-}
+bool lacks_space(const Result<>& done) { return !done && done.error().kind == Error::kNoSpace; }
+bool fills_map(const Result<>& done) { return !done && done.error().code == MDB_MAP_FULL; }
 
 Result<TreePages> count_pages(const lmdb::Transaction& transaction, const TableHandles& tables) {
   TreePages pages;
@@ -89,40 +94,6 @@ Result<bool> Snapshot::scan(
   return true;
 }
 
-Store::Store(std::string dir, const Options& options, lmdb::Environment environment,
-             std::unique_ptr<File> file)
-    : dir_(std::move(dir)),
-      options_(options),
-      environment_(std::move(environment)),
-      file_(std::move(file)),
-      page_bytes_(environment_.page_bytes()),
-      map_bytes_(environment_.map_bytes()),
-      mapped_bytes_(map_bytes_),
-      gate_(std::make_shared<ReaderGate>()) {}
-
-Result<Store> Store::open_environment(const std::string& dir, const Options& options, bool create) {
-  auto environment = TRY(lmdb::Environment::open(dir, {.map_bytes = options.map_bytes}));
-  OpenFlags flags;
-  flags.write = true;
-  auto file = TRY(options.files->open(dir + "/" + std::string(kTreeFileName), flags));
-  Store store(dir, options, std::move(environment), std::move(file));
-
-  auto transaction = TRY(store.environment_.begin_write());
-  const auto tables = TRY(open_tables(transaction, create));
-  store.tables_ = tables;
-  const auto pages = TRY(count_pages(transaction, tables));
-  store.pages_ = pages;
-  if (!create) {
-    // Here, and not in a snapshot: backups may have taken all places for readers.
-    const Totals totals = TRY(read_totals(transaction, tables, dir));
-    store.totals_ = totals;
-  }
-  TRY(transaction.commit());
-  store.note_disk();
-  store.note_sizes();
-  return store;
-}
-
 Result<Store> Store::create(const std::string& tree_dir, const Options& options,
                             const Checkpoint& first, const CheckpointMeta& meta) {
   FileSystem& files = *options.files;
@@ -130,7 +101,8 @@ Result<Store> Store::create(const std::string& tree_dir, const Options& options,
   CHECK_MSG(!files.exists(unfinished).value_or(true), "the rest of an attempt was not removed");
   TRY(files.make_dir(unfinished));
   {
-    Store store = TRY(open_environment(unfinished, options, true));
+    Store store(unfinished, options);
+    TRY(store.open_environment(Access::kCreate));
     TRY(store.commit(first, meta));
   }
   TRY(files.sync_dir(unfinished));
@@ -140,142 +112,236 @@ Result<Store> Store::create(const std::string& tree_dir, const Options& options,
 }
 
 Result<Store> Store::open(const std::string& tree_dir, const Options& options) {
-  const auto exists = TRY(options.files->exists(tree_dir + "/" + std::string(kTreeFileName)));
+  Store store(tree_dir, options);
+  const auto exists = TRY(options.files->exists(store.file_path()));
   if (!exists) return failure(Error::kMissing, tree_dir + ": no tree here");
-  return open_environment(tree_dir, options, false);
+  TRY(store.open_environment(Access::kRead));
+  if (const Result<> done = store.make_writable(); !lacks_space(done)) TRY(done);
+  return store;
 }
 
-size_t Store::overwritable_bytes(size_t wanted) const {
-  const size_t bytes = file_->overwritable_bytes(wanted + kLogReserveBytes);
-  return bytes - std::min(bytes, kLogReserveBytes);
+std::string Store::file_path() const { return dir_ + "/" + std::string(kTreeFileName); }
+
+Result<> Store::check_path() const {
+  if (environment_->is_at(file_path())) return {};
+  return failure(Error::kMissing, file_path() + " was removed or replaced while it was in use");
 }
 
-// The file's length after it, at most.
-size_t Store::bytes_with(const Checkpoint& checkpoint) const {
-  return (environment_.used_pages() + pages_estimate(checkpoint, pages_, page_bytes_)) *
-         page_bytes_;
-}
-
-Result<> Store::prepare(const Checkpoint& checkpoint) {
-  const size_t least = bytes_with(checkpoint) + space().reserve_bytes();
-  const size_t next =
-      std::max(step_bytes() / 2, pages_estimate(checkpoint, pages_, page_bytes_) * page_bytes_);
-  asked_bytes_ = std::max(asked_bytes_, least + next);
-  TRY(extend_file(least + next, least));
-  const size_t wanted = least + next - environment_.used_pages() * page_bytes_;
-  const size_t writable = overwritable_bytes(wanted);
-  writable_bytes_ = writable < wanted ? std::optional(writable) : std::nullopt;
-  is_full_ = extended_bytes_ < least + next || writable < wanted;
-  note_disk();
+// A reading environment takes no lock, so it may be open beside the one that it replaces.
+Result<> Store::open_environment(Access access) {
+  const bool writes = access != Access::kRead;
+  auto environment = TRY(
+      lmdb::Environment::open(dir_, {.map_bytes = writes ? map_bytes_ : 1, .read_only = !writes}));
+  file_ = TRY(options_.files->open(file_path(), {.write = true}));
+  // A writer needs no place in the lock table, all of which backups may have taken.
+  auto transaction = TRY(writes ? environment.begin_write() : environment.begin_read());
+  if (writes && transaction.id() != environment.last_commit() + 1) {
+    // A backup has kept a lock table alive that belongs to an earlier state of the file.
+    TRY(options_.files->remove(dir_ + "/" + std::string(lmdb::kLockFileName)));
+    return open_environment(access);
+  }
+  const TableHandles tables = TRY(open_tables(transaction, access == Access::kCreate));
+  pages_ = TRY(count_pages(transaction, tables));
+  if (access != Access::kCreate) totals_ = TRY(read_totals(transaction, tables, dir_));
+  TRY(transaction.commit());
+  is_writable_ = writes;
+  page_bytes_ = environment.page_bytes();
+  if (writes) map_bytes_ = environment.map_bytes();
+  gate_->close();
+  environment_ = std::move(environment);
+  tables_ = tables;
+  gate_->open();
   note_sizes();
   return {};
 }
 
-void Store::shrink() {
-  const size_t asked_bytes = std::exchange(asked_bytes_, 0);
-  const size_t bytes = in_steps(std::max(asked_bytes, bytes_with({}) + space().reserve_bytes()));
-  if (asked_bytes == 0 || bytes >= extended_bytes_ || !has_plenty()) return;
-  // First, so that nobody counts on it. If the file stays longer, `extend_file` finds that.
-  extended_bytes_ = bytes;
+// After a failed write of a meta page, the disk may hold a newer one than the page cache, and that
+// one refers to pages which the next commit overwrites. The name of the file may also be new. Both
+// are therefore made durable first, even at a start.
+Result<> Store::make_writable() {
+  if (is_writable_) return {};
+  TRY(check_path());
+  std::vector<std::byte> meta_pages(2 * page_bytes_);
+  TRY(file_->read(0, meta_pages));
+  TRY(file_->write(0, meta_pages));
+  TRY(file_->sync());
+  TRY(options_.files->sync_dir(dir_));
+  return open_environment(Access::kWrite);
+}
+
+Result<> Store::replace_files(const std::string& from_dir) {
+  const auto move = [&](std::string_view name) {
+    return options_.files->rename(from_dir + "/" + std::string(name),
+                                  dir_ + "/" + std::string(name));
+  };
+  TRY(check_path());
+  TRY(move(kTreeFileName));
+  is_writable_ = false;
+  file_bytes_ = 0;
+  // Backups that read the old file keep its lock table. If this fails, that table is found stale.
+  static_cast<void>(move(lmdb::kLockFileName));
+  const ScopedDescriptorWait wait;
+  TRY(open_environment(Access::kRead));
+  const Result<> done = make_writable();
+  return lacks_space(done) ? Result<>() : done;
+}
+
+Result<> Store::prepare() {
+  const Result<> done = make_writable().and_then([this] { return extend_file(); });
+  if (lacks_space(done)) {
+    lacks_step_ = true;
+    may_grow_ = false;
+  }
   note_sizes();
-  file_->shrink(bytes);
+  return lacks_space(done) ? Result<>() : done;
+}
+
+Result<> Store::extend_file() {
+  const bool is_first = file_bytes_ == 0;
+  file_bytes_ = TRY(file_->size());
+  free_bytes_ = options_.files->free_bytes(dir_).value_or(INT64_MAX);
+  // Before the disk is full, even a small tree gets a whole step: deletes can only make room for
+  // writes in a file that is several times as long as the reserve.
+  const size_t eighth = std::max(used_bytes() / 8, kTreeExtendBytesMin);
+  const size_t step =
+      std::min(options_.extend_bytes, free_bytes_ < kShortDiskBytes ? SIZE_MAX : eighth);
+  const size_t reserved = used_bytes() + space().reserve_bytes();
+  const size_t available = file_bytes_ + free_bytes_;
+  const size_t limit =
+      (available - std::min(kLeftFreeBytes, available / 4)) / page_bytes_ * page_bytes_;
+  const size_t goal = round_up(reserved + step, page_bytes_);
+  // Earlier releases extended the file by much more.
+  if (is_first && file_bytes_ > goal + options_.extend_bytes - step) {
+    file_->truncate(goal);
+    file_bytes_ = goal;
+  }
+  const bool needs_step = file_bytes_ < reserved + step / 2;
+  const size_t wanted = std::max(file_bytes_, needs_step ? std::min(goal, limit) : 0);
+  // A file that was copied here may have holes.
+  if (is_first || wanted > file_bytes_) {
+    const Result<> done = file_->allocate(wanted);
+    if (!done) file_->truncate(file_bytes_);  // It may have taken a part.
+    TRY(done);
+    free_bytes_ = available - wanted;
+    file_bytes_ = wanted;
+  }
+  lacks_step_ = file_bytes_ < reserved + step / 2;
+  may_grow_ = file_bytes_ < limit;
+  return {};
 }
 
 Result<> Store::commit(const Checkpoint& checkpoint, const CheckpointMeta& meta) {
-  const Result<> written = write(checkpoint, meta);
+  const Result<> written = with_recovery([&] { return write(checkpoint, meta); });
+  was_refused_ = lacks_space(written);
   note_sizes(/*is_commit_done=*/true);
   return written;
 }
 
+// A commit writes only free pages, syncs them, and then writes a meta page. A failure before that
+// last step leaves the old checkpoint whole, and a retry writes all of its pages again.
+Result<> Store::with_recovery(const std::function<Result<>()>& write) {
+  for (int attempt = 1;; ++attempt) {
+    const size_t size = TRY(file_->size());
+    Result<> done = make_writable().and_then(write);
+    // LMDB does not write pages that it frees again, but earlier releases expect them in the file.
+    if (done && file_->size().value_or(SIZE_MAX) < used_bytes()) file_->truncate(used_bytes());
+    if (done || (!lacks_space(done) && done.error().code != EIO)) return done;
+    if (!lacks_space(done)) {
+      const Result<> probed = file_->allocate(TRY(file_->size()) + kProbeBytes);
+      if (lacks_space(probed)) done = probed;
+    }
+    if (is_writable_ && environment_->begin_write()) {
+      file_->truncate(std::max(size, used_bytes()));
+    } else if (is_writable_) {  // LMDB refuses all transactions after a failed meta write.
+      TRY(open_environment(Access::kRead));
+    }
+    if (lacks_space(done) || attempt == kAttemptsWithSpace) return done;
+  }
+}
+
 Result<> Store::write(const Checkpoint& checkpoint, const CheckpointMeta& meta) {
-  const size_t bytes = bytes_with(checkpoint);
-  TRY(extend_file(bytes, bytes));
-  const size_t used_bytes = environment_.used_pages() * page_bytes_;
-  if (extended_bytes_ < used_bytes) return no_space();
-  if (overwritable_bytes(bytes - used_bytes) < bytes - used_bytes) return no_space();
-  const bool is_limited = (is_full_ || bytes > extended_bytes_) && extended_bytes_ < map_bytes_;
-  const size_t list_pages = kListPages + extended_bytes_ / page_bytes_ / kPagesPerListPage;
+  const bool is_limited = !may_grow_ && file_bytes_ < map_bytes_;
+  const size_t list_pages = kListPages + file_bytes_ / page_bytes_ / kPagesPerListPage;
   TRY(set_map(is_limited ? limited_map_bytes(kLastPages + list_pages) : map_bytes_));
   // The pages of a killed backup would never be reused, and the file would grow for ever.
-  TRY(environment_.forget_dead_readers());
+  TRY(environment_->forget_dead_readers());
+  const bool is_large = checkpoint.entries() >= kLargeCheckpointEntries ||
+                        checkpoint.bytes() >= kLargeCheckpointBytes;
   while (true) {
     const Result<> written = write_once(checkpoint, meta);
-    if (written) return is_limited ? settle() : Result<>();
-    if (written.error().code != MDB_MAP_FULL) return written;
+    if (written && (is_limited || is_large)) return settle();
+    if (!fills_map(written)) return written;
     if (!is_limited) {
-      TRY(grow_map());
-    } else if (const size_t limit = limited_map_bytes(kLastPages); mapped_bytes_ < limit) {
+      if (map_bytes_ * 2 > limits::kMapBytesMax) {
+        return failure(dir_ + ": the tree does not fit in the largest map");
+      }
+      map_bytes_ *= 2;
+      TRY(set_map(map_bytes_));
+    } else if (const size_t limit = limited_map_bytes(kLastPages);
+               environment_->map_bytes() < limit) {
       // Then it can also use what the last commit has freed, if that was made before the disk was
       // full, or before a crash.
       TRY(settle());
       TRY(set_map(limit));
     } else {
-      return no_space();
+      return failure(Error::kNoSpace, dir_ + ": the disk is full");
     }
   }
 }
 
 Result<bool> Store::pack() {
-  if (!is_full_ || writable_bytes_ || !packer_.is_due(totals_)) return false;
-  if (extended_bytes_ < environment_.used_pages() * page_bytes_) return false;
+  if (!lacks_step_ || !is_writable_ || was_refused_ || !packer_.is_due(totals_)) return false;
   // While somebody reads, pages are taken and none comes free.
-  TRY(environment_.forget_dead_readers());
-  const std::optional<uint64_t> oldest_read = TRY(environment_.oldest_read());
+  TRY(environment_->forget_dead_readers());
+  const std::optional<uint64_t> oldest_read = TRY(environment_->oldest_read());
   if (oldest_read) return false;
-  TRY(set_map(std::min(map_bytes_, limited_map_bytes(kLastPages))));
-  const Result<bool> packed = write_again(true);
-  if (!packed && packed.error().code == MDB_MAP_FULL) return false;
-  if (!packed) return packed;
-  if (!*packed) return true;
-  TRY(settle());
+  const Result<> packed = with_recovery([this]() -> Result<> {
+    TRY(set_map(std::min(map_bytes_, limited_map_bytes(kLastPages))));
+    const uint64_t before = environment_->last_commit();
+    TRY(write_again(true));
+    return environment_->last_commit() == before ? Result<>() : settle();
+  });
   note_sizes();
-  return true;
+  if (lacks_space(packed) || fills_map(packed)) return false;
+  return packed.map([] { return true; });
 }
 
 // On a full disk there may still be enough free pages. LMDB finds out, and takes no page beyond its
-// map: within a commit, an error of the disk would end the process.
+// map. It never goes below the pages that are in use, and 0 would be no limit.
 size_t Store::limited_map_bytes(size_t held_pages) const {
   const size_t held_bytes = held_pages * page_bytes_;
-  return std::max(extended_bytes_, held_bytes + page_bytes_) - held_bytes;  // 0 would be no limit
+  return std::max(file_bytes_, environment_->used_pages() * page_bytes_ + held_bytes) - held_bytes;
 }
 
-// What a commit has freed is used by the next but one. On a full disk that would be too late, so
-// the next one changes nothing; the last pages are held for it.
+// What a commit has freed is used by the next but one, so the next one changes nothing. On a full
+// disk, the last pages are held for it.
 Result<> Store::settle() {
-  Result<bool> done = write_again(false);
-  if (!done && done.error().code == MDB_MAP_FULL) {
-    const size_t limit = mapped_bytes_;
-    TRY(set_map(extended_bytes_));
+  Result<> done = write_again(false);
+  if (const size_t limit = environment_->map_bytes(); fills_map(done) && limit < file_bytes_) {
+    TRY(set_map(file_bytes_));
     done = write_again(false);
     TRY(set_map(limit));
   }
-  if (done || done.error().code == MDB_MAP_FULL) return {};
-  return tl::unexpected(done.error());
+  return fills_map(done) ? Result<>() : done;
 }
 
-// The last checkpoint. False: there was nothing to pack, and nothing is written.
-Result<bool> Store::write_again(bool pack) {
-  auto transaction = TRY(environment_.begin_write());
+// Commits the last checkpoint again. With `pack`, nothing is written if no leaves are worth
+// packing.
+Result<> Store::write_again(bool pack) {
+  auto transaction = TRY(environment_->begin_write());
   const auto row = TRY(transaction.get(tables_[static_cast<size_t>(Table::kMeta)], kCheckpointKey));
   const std::string_view bytes = row.value_or(std::string_view());
   const auto meta = decode_checkpoint(bytes);
   if (!meta || !row_is_intact(Table::kMeta, kCheckpointKey, bytes)) {
     return transaction.failure(MDB_CORRUPTED, "read the last checkpoint");
   }
-  if (pack) {
-    const auto packed = packer_.pack_next(transaction, tables_, page_bytes_);
-    if (!packed || !*packed) return packed;
-  }
+  if (pack && !TRY(packer_.pack_next(transaction, tables_, page_bytes_))) return {};
   RowWriter writer(transaction, tables_, totals_);
-  return finish(transaction, writer, *meta).map([] { return true; });
-}
-
-tl::unexpected<Error> Store::no_space() const {
-  return failure(Error::kNoSpace, dir_ + ": the disk is full");
+  return finish(transaction, writer, *meta);
 }
 
 Result<> Store::write_once(const Checkpoint& checkpoint, const CheckpointMeta& meta) {
-  auto transaction = TRY(environment_.begin_write());
+  auto transaction = TRY(environment_->begin_write());
   RowWriter writer(transaction, tables_, totals_);
   TRY(writer.write(checkpoint));
   packer_.note_changes(checkpoint.entries());
@@ -289,71 +355,23 @@ Result<> Store::finish(lmdb::Transaction& transaction, RowWriter& writer,
   TRY(transaction.commit());
   totals_ = writer.totals();
   pages_ = pages;
-  return {};
-}
-
-// Before the disk is full, even a small tree gets a whole step: deletes can only make room for
-// writes in a file that is several times as long as the reserve.
-size_t Store::step_bytes() const {
-  if (disk_bytes_ < kShortDiskSteps * options_.extend_bytes) return options_.extend_bytes;
-  const size_t eighth = std::bit_floor(environment_.used_pages() * page_bytes_ / 8);
-  return std::min(options_.extend_bytes, std::max(eighth, kTreeExtendBytesMin));
-}
-
-size_t Store::in_steps(size_t bytes) const {
-  const size_t step = step_bytes();
-  return (bytes + step - 1) / step * step;
-}
-
-// To so many bytes and the rest of a step; on a full disk to what it has, if that is not less than
-// `least_bytes`.
-Result<> Store::extend_file(size_t bytes, size_t least_bytes) {
-  if (bytes <= extended_bytes_) return {};
-  const auto size = TRY(file_->size());
-  const size_t used_bytes = environment_.used_pages() * page_bytes_;
-  for (const size_t wanted : {in_steps(bytes), bytes, least_bytes, used_bytes}) {
-    // A longer file may still have holes, if it was copied here.
-    const size_t target = std::max<size_t>(wanted, size);
-    if (target <= extended_bytes_) return {};
-    const auto done = file_->allocate(target);
-    if (done) {
-      extended_bytes_ = target;
-      return {};
-    }
-    if (done.error().kind != Error::kNoSpace) return done;
-  }
+  sizes_->used_bytes = environment_->used_pages() * page_bytes_;
   return {};
 }
 
 Result<> Store::set_map(size_t bytes) {
-  if (bytes == mapped_bytes_) return {};
+  if (bytes == environment_->map_bytes()) return {};
   gate_->close();
-  const Result<> done = environment_.set_map_bytes(bytes);
+  const Result<> done = environment_->set_map_bytes(bytes);
   gate_->open();
-  if (!done) return done;
-  mapped_bytes_ = bytes;
-  return {};
-}
-
-Result<> Store::grow_map() {
-  if (map_bytes_ * 2 > limits::kMapBytesMax) {
-    return failure(dir_ + ": the tree does not fit in the largest map");
-  }
-  map_bytes_ *= 2;
-  return set_map(map_bytes_);
+  return done;
 }
 
 Result<Snapshot> Store::snapshot() const {
   gate_->enter();
   Snapshot::Pass pass(gate_);
-  auto transaction = TRY(environment_.begin_read());
+  auto transaction = TRY(environment_->begin_read());
   return Snapshot(std::move(pass), std::move(transaction), tables_, dir_);
-}
-
-void Store::note_disk() {
-  // When it has refused to give more, it may still say that it has: there are quotas.
-  const uint64_t bytes = is_full_ ? 0 : options_.files->free_bytes(dir_).value_or(0);
-  disk_bytes_ = bytes - std::min<uint64_t>(bytes, kLogBytes);
 }
 
 StoreSpace Store::space() const {
@@ -367,25 +385,26 @@ void Store::expect(const Checkpoint& checkpoint) {
 }
 
 void Store::note_sizes(bool is_commit_done) {
-  const size_t used_bytes = environment_.used_pages() * page_bytes_;
+  const size_t used_bytes = environment_->used_pages() * page_bytes_;
   sizes_->used_bytes = used_bytes;
   sizes_->map_bytes = map_bytes_;
+  const bool is_full = lacks_step_ || was_refused_ || !is_writable_;
+  // A disk that has refused to give more may still report free space: there are quotas.
+  const size_t disk_bytes = is_full ? 0 : free_bytes_ - std::min(free_bytes_, kLogBytes);
   // Free pages in the file only matter once the disk is full. If all reader slots are taken, the
   // next commit counts them.
-  const size_t free_pages = is_full_ ? environment_.free_pages().value_or(0) : 0;
-  const size_t prepared_bytes =
-      std::min(extended_bytes_ - std::min(extended_bytes_, used_bytes) + free_pages * page_bytes_,
-               writable_bytes_.value_or(SIZE_MAX));
+  const size_t free_pages = is_full && is_writable_ ? environment_->free_pages().value_or(0) : 0;
+  const size_t in_file_bytes =
+      file_bytes_ - std::min(file_bytes_, used_bytes) + free_pages * page_bytes_;
   const std::lock_guard lock(sizes_->mutex);
-  sizes_->space = {.is_full = is_full_,
-                   .prepared_bytes = prepared_bytes,
-                   .room_bytes = prepared_bytes + disk_bytes_,
+  sizes_->space = {.is_full = is_full,
+                   .room_bytes = is_writable_ ? in_file_bytes + disk_bytes : 0,
                    .expected_bytes = is_commit_done ? 0 : sizes_->space.expected_bytes,
                    .pages = pages_,
                    .page_bytes = page_bytes_};
   // Each of two checkpoints may copy and split all pages, and add what is gathered and outstanding.
   constexpr size_t kNewBytes = 12 * limits::kMaxGatheredBytes;
-  sizes_->has_plenty = !is_full_ && disk_bytes_ >= 4 * pages_.all() * page_bytes_ + kNewBytes;
+  sizes_->has_plenty = disk_bytes >= 4 * pages_.all() * page_bytes_ + kNewBytes;
 }
 
 }  // namespace topod::storage

@@ -5,14 +5,16 @@
 // Threads: one thread commits; snapshots may be taken and used by others meanwhile. The Store
 // must outlive its snapshots. Only one Store of a directory may exist in a process.
 //
-// A full disk: the file is extended in advance, and a part of it is held in reserve for checkpoints
-// that delete, for LMDB copies what it changes before it frees anything. What they free is used
-// again. A checkpoint that does not fit may never fit, whatever is deleted later, so its owner must
-// not let it grow so large: `StoreSpace` says when.
+// A full disk: the file is extended by one step in advance, and a part of it is held in reserve for
+// checkpoints that delete, because LMDB copies what it changes before it frees anything. A
+// checkpoint that does not fit may never fit, whatever is deleted later, so its owner must not let
+// it grow so large: `StoreSpace` says when. Any write may still fail for lack of space. If even
+// LMDB's lock table or meta page cannot be written, the store is open only for reading until
+// `prepare` or `commit` finds space.
 //
-// Errors: kNoSpace from `commit` leaves everything as it was, the same checkpoint may be tried
-// again. Any other error is final: what the disk holds is unknown until it is read again, so the
-// owner ends the process and starts over from the log.
+// Errors: after kNoSpace from `commit`, the store holds the old checkpoint or the new one, and the
+// same changes may be committed again. Any other error is final: what the disk holds is unknown
+// until it is read again, so the owner ends the process and starts over from the log.
 #pragma once
 
 #include <atomic>
@@ -80,53 +82,54 @@ class Store {
  public:
   struct Options {
     size_t map_bytes = limits::kMapBytes;
-    // The file is extended in advance, so that a full disk is noticed before a transaction and not
-    // within one. A step is about an eighth of the tree, from kTreeExtendBytesMin up to this size.
+    // The largest step by which the file is extended in advance.
     size_t extend_bytes = limits::kTreeExtendBytes;
-    // For all but LMDB's own calls; must outlive the store.
+    // The file system for all but LMDB's own calls. It must outlive the store.
     FileSystem* files = &posix_file_system();
   };
 
-  // A new environment that holds this checkpoint. It appears at `tree_dir` whole or not at all;
-  // nothing may be there.
+  // Makes a new environment that holds this checkpoint. It appears at `tree_dir` whole or not at
+  // all; nothing may be there.
   static Result<Store> create(const std::string& tree_dir, const Options& options,
                               const Checkpoint& first, const CheckpointMeta& meta);
-  // One that `create` made and the loader has found intact.
+  // Opens an environment that the loader has found intact. This succeeds on a full disk.
   static Result<Store> open(const std::string& tree_dir, const Options& options);
 
-  // Extends the file for this checkpoint, for one that is gathered meanwhile, and for the reserve.
-  // That there is no space is no error: `is_full` tells. By the thread that commits.
-  Result<> prepare(const Checkpoint& checkpoint);
-  // Gives the disk back what no `prepare` has asked for since the last call: for large checkpoints
-  // the file was extended to more than twice the tree. Only while the disk has plenty, so that the
-  // file can have it again. By the thread that commits.
-  void shrink();
-  // If the map is full this waits for all snapshots to end, and doubles it.
+  // ---- for the thread that commits -----------------------------------------------------------
+  // Measures the disk, and gives the file its reserve and its step. A lack of space is no error
+  // here: `space` reports it.
+  Result<> prepare();
+  // Makes the checkpoint durable. If the map is full, this waits for all snapshots to end.
   Result<> commit(const Checkpoint& checkpoint, const CheckpointMeta& meta);
-  // On a full disk: frees some of the pages that deletes have left half empty, and changes nothing
-  // else. To be repeated; false: there is nothing to win for now. By the thread that commits.
+  // On a full disk, frees some of the pages that deletes have left half empty. Returns false once
+  // there is nothing more to gain.
   Result<bool> pack();
+  // Takes over the files of another tree, which must hold the same checkpoint. This waits for all
+  // snapshots to end.
+  Result<> replace_files(const std::string& from_dir);
+  // Fails if the directory was deleted, because another server may use the same path by now.
+  [[nodiscard]] Result<> check_path() const;
+  [[nodiscard]] const Totals& totals() const { return totals_; }
 
+  // ---- for any thread ------------------------------------------------------------------------
   [[nodiscard]] Result<Snapshot> snapshot() const;
-  // A larger map is needed, and a checkpoint waits for all snapshots to end. Any thread.
+  [[nodiscard]] bool has_snapshots() const { return !gate_->is_empty(); }
+  // True while the map cannot be replaced because snapshots are open.
   [[nodiscard]] bool awaits_snapshots() const { return gate_->closed(); }
-
-  // Any thread. `used_bytes` includes what checkpoints have freed for later ones.
+  // The size of all pages that were ever used, including those that are free now.
   [[nodiscard]] size_t used_bytes() const { return sizes_->used_bytes; }
   [[nodiscard]] size_t map_bytes() const { return sizes_->map_bytes; }
-
-  // Any thread. A consistent value, as of the last `prepare`, `expect` or commit.
+  // Returns a consistent value, as of the last `prepare`, `expect` or `commit`.
   [[nodiscard]] StoreSpace space() const;
-  // Any thread, without a lock. The disk has more space than two checkpoints could take.
+  // True if the disk has more space than two checkpoints could take. This takes no lock.
   [[nodiscard]] bool has_plenty() const { return sizes_->has_plenty; }
-  // Counts this checkpoint in `expected_bytes` until its commit is done.
+  // Counts this checkpoint in `StoreSpace::expected_bytes` until its commit is done.
   void expect(const Checkpoint& checkpoint);
-
-  [[nodiscard]] const Totals& totals() const { return totals_; }
   [[nodiscard]] const std::string& dir() const { return dir_; }
+  [[nodiscard]] const Options& options() const { return options_; }
 
  private:
-  // Copies: LMDB reads them through the map, which a commit may be replacing.
+  // These are copies, because LMDB reads them through the map, which a commit may be replacing.
   struct Sizes {
     std::atomic<size_t> used_bytes = 0;
     std::atomic<size_t> map_bytes = 0;
@@ -134,46 +137,40 @@ class Store {
     std::mutex mutex;  // guards `space`
     StoreSpace space;
   };
+  enum class Access : uint8_t { kRead, kWrite, kCreate };
 
-  Store(std::string dir, const Options& options, lmdb::Environment environment,
-        std::unique_ptr<File> file);
-  static Result<Store> open_environment(const std::string& dir, const Options& options,
-                                        bool create);
+  Store(std::string dir, const Options& options) : dir_(std::move(dir)), options_(options) {}
+  [[nodiscard]] std::string file_path() const;
+  Result<> open_environment(Access access);
+  Result<> make_writable();
+  Result<> extend_file();
+  Result<> with_recovery(const std::function<Result<>()>& write);
   Result<> write(const Checkpoint& checkpoint, const CheckpointMeta& meta);
   Result<> write_once(const Checkpoint& checkpoint, const CheckpointMeta& meta);
   Result<> settle();
-  Result<bool> write_again(bool pack);
+  Result<> write_again(bool pack);
   Result<> finish(lmdb::Transaction& transaction, RowWriter& writer, const CheckpointMeta& meta);
   [[nodiscard]] size_t limited_map_bytes(size_t held_pages) const;
-  [[nodiscard]] tl::unexpected<Error> no_space() const;
-  [[nodiscard]] size_t overwritable_bytes(size_t wanted) const;
-  [[nodiscard]] size_t bytes_with(const Checkpoint& checkpoint) const;
-  [[nodiscard]] size_t step_bytes() const;
-  [[nodiscard]] size_t in_steps(size_t bytes) const;
-  Result<> extend_file(size_t bytes, size_t least_bytes);
   Result<> set_map(size_t bytes);
-  Result<> grow_map();
-  void note_disk();
   void note_sizes(bool is_commit_done = false);
 
   std::string dir_;
   Options options_;
-  lmdb::Environment environment_;
-  std::unique_ptr<File> file_;  // data.mdb, to extend it
-  size_t extended_bytes_ = 0;   // of the file; the disk has all of them
-  size_t asked_bytes_ = 0;      // the most of them since `shrink`
-  size_t disk_bytes_ = 0;       // that the disk has besides, and that nobody else is known to need
-  // What a copy-on-write file may still take of a disk that is short of space.
-  std::optional<size_t> writable_bytes_;
-  bool is_full_ = false;
-  size_t page_bytes_;
-  size_t map_bytes_;     // as long as the disk is not full
-  size_t mapped_bytes_;  // now
-  TreePages pages_;      // after the last commit
+  std::optional<lmdb::Environment> environment_;
+  std::unique_ptr<File> file_;  // This is data.mdb.
+  bool is_writable_ = false;
+  size_t file_bytes_ = 0;
+  size_t free_bytes_ = 0;     // The disk had so much at the last `prepare`.
+  bool may_grow_ = true;      // The file may take more of the disk.
+  bool lacks_step_ = false;   // The file could not be extended in advance.
+  bool was_refused_ = false;  // The last commit found no space.
+  size_t page_bytes_ = 0;
+  size_t map_bytes_ = options_.map_bytes;  // The map is smaller while the file may not grow.
+  TreePages pages_;
   TableHandles tables_{};
   Totals totals_;
   LeafPacker packer_;
-  std::shared_ptr<ReaderGate> gate_;
+  std::shared_ptr<ReaderGate> gate_ = std::make_shared<ReaderGate>();
   std::unique_ptr<Sizes> sizes_ = std::make_unique<Sizes>();
 };
 

@@ -6,6 +6,8 @@ namespace topod::storage {
 
 namespace {
 
+// The roots, the free list and LMDB's table of tables.
+constexpr size_t kFixedTreePages = 128;
 // Held for checkpoints that delete; a small tree needs no more than a copy of itself.
 constexpr size_t kReserveBytes = size_t{8} * 1024 * 1024;
 

@@ -6,12 +6,6 @@
 
 namespace topod::storage {
 
-// The roots, the free list and LMDB's table of tables.
-inline constexpr size_t kFixedTreePages = 128;
-
-// The smallest step by which the file is extended.
-inline constexpr size_t kTreeExtendBytesMin = size_t{4} * 1024 * 1024;
-
 struct TreePages {
   size_t data = 0;    // leaves of Table::kData
   size_t leaf = 0;    // of all other tables
@@ -20,10 +14,9 @@ struct TreePages {
 };
 
 struct StoreSpace {
-  // The disk did not give what the last `Store::prepare` asked for.
+  // The file could not be extended in advance, or a write has failed for lack of space.
   bool is_full = false;
-  // Space for checkpoints, including the reserve: in the file, and in the file and on the disk.
-  size_t prepared_bytes = 0;
+  // Space for checkpoints in the file and on the disk, including the reserve.
   size_t room_bytes = 0;
   // The part of `room_bytes` that the commit in progress may take.
   size_t expected_bytes = 0;

@@ -7,13 +7,13 @@
 
 #include "proto/base/check.h"
 #include "proto/base/worker.h"
+#include "storage/compaction.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage {
 
 namespace {
 constexpr size_t kManyBytes = size_t{4} * 1024 * 1024;
-// Slices of the scrub for which the file keeps what a checkpoint has asked for, at least.
-constexpr uint64_t kKeptSlices = 5;
 }  // namespace
 
 StoreThread::StoreThread(Store store, const StoreThreadOptions& options, StoreCallbacks callbacks)
@@ -73,6 +73,15 @@ void StoreThread::submit(Checkpoint checkpoint, const CheckpointMeta& meta) {
   if (!options_.has_thread) commit();
 }
 
+void StoreThread::request_compaction() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_compaction_due_ = true;
+    changed_.notify_all();
+  }
+  if (!options_.has_thread) compact();
+}
+
 bool StoreThread::drain() {
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [this] { return !work_.has_value() || refused_ || failed_; });
@@ -93,6 +102,7 @@ void StoreThread::run() {
   while (true) {
     switch (wait_for_work()) {
       case Step::kCommit: commit(); break;
+      case Step::kCompact: compact(); break;
       case Step::kLookForSpace: look_for_space(); break;
       case Step::kPack: pack(); break;
       case Step::kScrub: scrub(); break;
@@ -108,6 +118,7 @@ StoreThread::Step StoreThread::wait_for_work() {
     if (failed_) return Step::kEnd;
     if (work_.has_value() && !refused_) return Step::kCommit;
     if (stopping_) return Step::kEnd;
+    if (is_compaction_due_ && !store_.has_snapshots()) return Step::kCompact;
     if (now >= scrub_at_) return Step::kScrub;
     if (store_.space().is_full && now >= look_at_) return Step::kLookForSpace;
     if (may_pack_) return Step::kPack;
@@ -118,9 +129,12 @@ StoreThread::Step StoreThread::wait_for_work() {
 void StoreThread::commit() {
   // `work_` stays in place: only this thread takes it away.
   const auto begin = Clock::now();
-  const Result<> done = store_.prepare(work_->checkpoint).and_then([this] {
-    return store_.commit(work_->checkpoint, work_->meta);
-  });
+  const ScopedDescriptorWait wait;
+  // The first `prepare` notices a disk that others have filled, the second replaces what was used.
+  const Result<> done =
+      store_.prepare()
+          .and_then([this] { return store_.commit(work_->checkpoint, work_->meta); })
+          .and_then([this] { return store_.prepare(); });
   const auto duration = Clock::now() - begin;
   if (!done && done.error().kind == Error::kNoSpace) {
     set_no_space(true);
@@ -146,7 +160,7 @@ void StoreThread::commit() {
 void StoreThread::look_for_space() {
   look_at_ = Clock::now() + options_.look_for_space_after;
   // Any other error is met again by the next checkpoint.
-  static_cast<void>(store_.prepare({}));
+  static_cast<void>(store_.prepare());
   may_pack_ = true;
 }
 
@@ -154,6 +168,24 @@ void StoreThread::pack() {
   const Result<bool> more = store_.pack();
   if (!more) return fail(more.error());
   may_pack_ = *more;
+}
+
+void StoreThread::compact() {
+  const auto is_cancelled = [this] {
+    const std::lock_guard lock(mutex_);
+    return stopping_;
+  };
+  const Result<size_t> freed =
+      is_worth_compacting(store_) ? storage::compact(store_, is_cancelled) : 0;
+  if (!freed && freed.error().kind == Error::kLocked) return;  // It stays due.
+  if (!freed && freed.error().kind == Error::kDamaged) note_damage(freed.error());
+  look_for_space();
+  if (freed != 0U) resting_slices_ = options_.slices_between_compactions;
+  {
+    const std::lock_guard lock(mutex_);
+    is_compaction_due_ = false;
+  }
+  callbacks_.on_compaction(freed);
 }
 
 void StoreThread::fail(const Error& error) {
@@ -169,9 +201,14 @@ void StoreThread::fail(const Error& error) {
 
 void StoreThread::scrub() {
   scrub_at_ = Clock::now() + options_.scrub_slice;
+  quiet_slices_ = committed_bytes_ < kManyBytes && is_mostly_free(store_) ? quiet_slices_ + 1 : 0;
+  if (resting_slices_ > 0) --resting_slices_;
+  if (quiet_slices_ >= options_.quiet_slices && resting_slices_ == 0 &&
+      has_space_to_compact(store_)) {
+    request_compaction();
+  }
   trim_memory();
   look_for_space();  // others use the disk, too
-  if (++slices_ % kKeptSlices == 0) store_.shrink();
   if (options_.scrub_period.count() == 0) return;
   const double share = std::chrono::duration<double>(options_.scrub_slice) / options_.scrub_period;
   // First: rows are read from a cache that the disk has to agree with.

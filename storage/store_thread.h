@@ -1,6 +1,6 @@
 // The thread that owns the store: writes checkpoints, and between them scrubs all rows at a slow
-// pace and, on a full disk, packs what deletes have left. One checkpoint is under way at a time;
-// meanwhile the owner gathers the next.
+// pace, compacts a tree that is mostly free pages and, on a full disk, packs what deletes have
+// left. One checkpoint is under way at a time; meanwhile the owner gathers the next.
 //
 // One other thread, the loop, calls the public functions; the callbacks run on the store thread
 // and must only post. Where time is simulated there is no thread: `submit` writes the checkpoint
@@ -34,6 +34,10 @@ struct StoreThreadOptions {
   std::chrono::milliseconds scrub_period{limits::kScrubPeriodMs};  // 0: nothing is scrubbed
   std::chrono::milliseconds scrub_slice{1'000};
   std::chrono::milliseconds look_for_space_after{500};  // on a full disk
+  // A tree that is mostly free pages is compacted once it has had few writes for so many slices.
+  uint64_t quiet_slices = 10;
+  // After an attempt, so many slices pass before the next one.
+  uint64_t slices_between_compactions = 300;
   bool has_thread = true;
 };
 
@@ -42,6 +46,8 @@ struct StoreCallbacks {
   std::function<void(const CheckpointMeta&, int64_t commit_ns)> on_checkpoint;
   std::function<void(const Error&)> on_fatal;
   std::function<void(bool no_space)> on_no_space;  // when it changes
+  // A compaction has ended, and freed so many bytes.
+  std::function<void(const Result<size_t>&)> on_compaction;
 };
 
 class StoreThread {
@@ -56,6 +62,9 @@ class StoreThread {
   [[nodiscard]] bool busy() const;
   // Must not be busy, nor stopped.
   void submit(Checkpoint checkpoint, const CheckpointMeta& meta);
+  // Compacts the tree after the submitted checkpoint, once no snapshot is open. If that is not
+  // worth the work, `on_compaction` reports 0 bytes.
+  void request_compaction();
   // What was submitted, if there was no space for it.
   [[nodiscard]] std::optional<Checkpoint> take_back();
   // What was found first.
@@ -79,13 +88,14 @@ class StoreThread {
     Checkpoint checkpoint;
     CheckpointMeta meta;
   };
-  enum class Step { kCommit, kScrub, kLookForSpace, kPack, kEnd };
+  enum class Step { kCommit, kCompact, kScrub, kLookForSpace, kPack, kEnd };
 
   void run();
   Step wait_for_work();
   void commit();
   void look_for_space();
   void pack();
+  void compact();
   void scrub();
   // Large checkpoints leave free memory in the heap that malloc would keep. It is returned once the
   // burst is over, since during a burst it is soon needed again.
@@ -99,9 +109,10 @@ class StoreThread {
   Scrubber scrubber_;  // of the store thread alone, as all up to the mutex
   Clock::time_point scrub_at_;
   Clock::time_point look_at_;
-  bool may_pack_ = false;       // there is more to win
-  size_t committed_bytes_ = 0;  // since the last slice of the scrub
-  uint64_t slices_ = 0;
+  bool may_pack_ = false;        // there is more to win
+  size_t committed_bytes_ = 0;   // since the last slice of the scrub
+  uint64_t quiet_slices_ = 0;    // in a row, in which the tree was mostly free pages
+  uint64_t resting_slices_ = 0;  // until the next compaction may begin
   bool trim_due_ = false;
 
   mutable std::mutex mutex_;
@@ -110,6 +121,7 @@ class StoreThread {
   bool no_space_ = false;  // for `work_`, or for what was taken back last
   bool refused_ = false;   // `work_` waits to be taken back
   bool failed_ = false;
+  bool is_compaction_due_ = false;
   std::optional<Error> damage_;
   bool stopping_ = false;
   std::thread thread_;  // last: everything else exists when it starts

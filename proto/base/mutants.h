@@ -50,6 +50,7 @@ namespace topod {
   X(SnapshotWithoutSessions, "a tree is sent without its sessions")                             \
   X(DurableTooEarly, "the log reports as durable what it is still writing")                     \
   X(CheckpointPlaceTooLate, "a checkpoint has a place in the log that is too late")             \
+  X(FailedWriteOnlySynced, "a write of the log that found no space is synced, but not repeated") \
   X(TornTailKept, "a torn tail is not cleared")                                                 \
   X(DuplicateForwards, "forwards under way are repeated, and each is evaluated")                \
   X(ForwardsNotRepeated, "a new leader is not given what the old one lost")                     \

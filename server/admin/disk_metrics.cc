@@ -22,6 +22,9 @@ void add_space(const MachineStats& machine, MetricFamilies& families) {
       &system::DiskSize::free_bytes);
   add("topod_disk_size_bytes", "Size of the file system of the data or the log directory.",
       &system::DiskSize::total_bytes);
+  families.gauge("topod_quarantined_bytes",
+                 "Size of the damaged-N directories, which only an operator removes.",
+                 static_cast<double>(machine.damaged_bytes));
   if (!machine.free_inodes) return;
   families.gauge(
       "topod_disk_free_inodes",

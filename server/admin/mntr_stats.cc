@@ -219,6 +219,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
       list.ours("log_disk_total_bytes", disk->total_bytes);
     }
     if (machine->free_inodes) list.ours("disk_free_inodes", *machine->free_inodes);
+    list.ours("quarantined_bytes", machine->damaged_bytes);
     list.ours("data_directory_remounted", machine->is_remounted);
     list.ours("log_directory_lost", machine->is_log_missing);
     list.ours("data_files_unusable", machine->are_files_unusable);

@@ -114,6 +114,7 @@ struct MachineStats {
   bool are_files_unusable = false;
   bool is_remounted = false;
   std::optional<int64_t> free_inodes = {};  // of the disk that has fewer
+  uint64_t damaged_bytes = 0;               // in damaged-N directories
 };
 
 // All quotas below one child of the root, added up; -1: no limit.

@@ -91,7 +91,7 @@ Result<> Server::start() {
     audit_log_->note_server("serverStart", clock_.now().wall_ms);
   }
   const bool is_level_given = config_.feature_level_max > 0;
-  auto data = TRY(recovery::open_data(
+  auto data = TRY(recovery::open_data_once_there_is_space(
       config_,
       {.discard_damaged = discard_damaged_,
        .feature_level = is_level_given ? config_.feature_level_max : state::kFeatureLevel},
@@ -187,10 +187,17 @@ void Server::serve() {
   const auto founds = [&] {
     return is_alone() && !bootstrap.is_missed() && !bootstrap.seeks_lost_data();
   };
-  while (founds() && !replica_->serving() && !stopping_) turn();
+  const auto lacks_space = [&] { return log_->disk_space() == zab::DiskSpace::kNone; };
+  while (founds() && !replica_->serving() && !lacks_space() && !stopping_) turn();
   if (stopping_) return;
   listener_->start(*loop_);
   serve_operator();
+  if (founds() && !replica_->serving()) {
+    system::log_warn("start", "waiting for disk space: the server cannot write its first log entry",
+                     {{"port", port_text(listener_->port())},
+                      {"securePort", port_text(listener_->secure_port())}});
+    return;
+  }
   if (founds()) {
     system::log_info("start", "serving clients",
                      {{"port", port_text(listener_->port())},
@@ -373,9 +380,9 @@ void Server::turn() {
 }
 
 void Server::look_at_memory(int64_t now_ms) {
-  const size_t checkpoint_bytes =
-      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(),
-                           housekeeper_ ? housekeeper_->resident_bytes() : 0, now_ms);
+  const size_t checkpoint_bytes = memory_monitor_.look(
+      *replica_, listener_->port_stats(), {tree_->memory_bytes(), tree_->page_bytes()},
+      housekeeper_ ? housekeeper_->resident_bytes() : 0, now_ms);
   tree_->set_memory_limit(checkpoint_bytes);
   if (!loop_) return;  // during the replay
   loop::LoopLimits window = loop_limits(config_);

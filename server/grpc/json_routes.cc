@@ -55,7 +55,7 @@ const std::vector<JsonRoute>& routes() {
       served<MoveLeaderRequest, MoveLeaderResponse>("/maintenance/transfer-leadership",
                                                     EtcdMethod::kMoveLeader),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/maintenance/defragment",
-                                                      EtcdMethod::kNothing),
+                                                      EtcdMethod::kDefragment),
       served<CompactionRequest, LeaseRevokeResponse>("/kv/compaction", EtcdMethod::kCompact),
       served<SnapshotRequest, SnapshotResponse>("/maintenance/snapshot", EtcdMethod::kSnapshot),
       served<HistoryRequest, HistoryResponse>("/topod/history", EtcdMethod::kHistory),

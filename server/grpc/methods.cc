@@ -43,9 +43,9 @@ constexpr std::array<Served, 32> kServed{{
     {"/grpc.health.v1.Health/Check", EtcdMethod::kHealth},
     {"/grpc.health.v1.Health/Watch", EtcdMethod::kHealthWatch},
     {"/topod.Proxy/Heartbeats", EtcdMethod::kHeartbeats},
-    // History is cut, and space freed, by itself. There are no users and roles.
+    // History is cut by itself. There are no users and roles.
     {"/etcdserverpb.KV/Compact", EtcdMethod::kCompact},
-    {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kNothing},
+    {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kDefragment},
     {"/etcdserverpb.Auth/AuthStatus", EtcdMethod::kEmptyList},
     {"/etcdserverpb.Auth/AuthDisable", EtcdMethod::kNothing},
     {"/etcdserverpb.Auth/UserList", EtcdMethod::kEmptyList},
@@ -98,8 +98,10 @@ tl::expected<EtcdMethod, EtcdStatus> method_of(std::string_view path) {
 
 std::string_view name_of(EtcdMethod method) {
   if (method == EtcdMethod::kHealthWatch) method = EtcdMethod::kHealth;  // it is no watch of keys
-  if (method == EtcdMethod::kNothing) method = EtcdMethod::kCompact;     // these share one series
-  if (method == EtcdMethod::kHistory) return "History";                  // it has only a JSON route
+  // These share one series.
+  if (method == EtcdMethod::kNothing || method == EtcdMethod::kDefragment)
+    method = EtcdMethod::kCompact;
+  if (method == EtcdMethod::kHistory) return "History";  // it has only a JSON route
   for (const Served& served : kServed) {
     if (served.method == method) return served.path.substr(served.path.rfind('/') + 1);
   }

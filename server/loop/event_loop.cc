@@ -351,6 +351,9 @@ void EventLoop::flush_output() {
     if (replica_.clients().find(step.connection) != nullptr) logins_->step(std::move(step));
   }
   for (replica::EtcdAnswer& answer : output.etcd) etcd_->answer_etcd(std::move(answer));
+  for (const replica::EtcdStream stream : output.defragmentations) {
+    tree_.compact([this, stream](const Result<>& done) { etcd().defragmented(stream, done); });
+  }
   replica_.finish_turn();
 }
 

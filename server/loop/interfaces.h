@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/error.h"
 #include "proto/base/histogram.h"
 #include "proto/base/moment.h"
 #include "proto/ids.h"
@@ -237,6 +238,9 @@ class TreeStore {
   // The state was replaced by one that SnapshotStore received; its tree, of this generation,
   // replaces the current one. Called before changes to the new state are collected.
   virtual void switch_generation(uint64_t generation, ReplacedTree replaced) = 0;
+  // Returns the tree's free pages to the disk, including those of the changes collected so far.
+  using Compacted = std::function<void(const Result<>&)>;
+  virtual void compact(Compacted answer) { answer({}); }
   // Where the tree in use lies; empty: not on a disk.
   [[nodiscard]] virtual std::string path() const = 0;
   // Size of the after-images that are in no checkpoint yet.

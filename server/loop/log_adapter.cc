@@ -37,8 +37,9 @@ LogAdapter::LogAdapter(asio::io_context& io, std::unique_ptr<storage::Log> log, 
   callbacks.on_no_space = [this](bool no_space) {
     asio::post(io_, [this, no_space] { is_full_ = no_space; });
   };
-  thread_ = std::make_unique<storage::LogThread>(std::move(log), storage::LogThreadOptions{},
-                                                 std::move(callbacks));
+  thread_ = std::make_unique<storage::LogThread>(
+      std::move(log), storage::LogThreadOptions{.reserve_bytes = reserve_bytes_},
+      std::move(callbacks));
 }
 
 void LogAdapter::add(const zab::Append& record) {
@@ -89,7 +90,8 @@ zab::DiskSpace LogAdapter::disk_space() const {
   const size_t taken = thread_->queued_bytes();
   const size_t room = thread_->room_bytes();
   if (room < taken + reserve_bytes_ / kReserveParts) return zab::DiskSpace::kNone;
-  return room < taken + reserve_bytes_ ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough;
+  const bool is_short = room < taken + reserve_bytes_ || thread_->lacks_reserve();
+  return is_short ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough;
 }
 
 void LogAdapter::end_hold(LinkId link) { index_.end_hold(link, system::monotonic_ms()); }

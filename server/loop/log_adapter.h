@@ -56,7 +56,7 @@ class LogAdapter final : public LogStore {
   void trim(storage::LogPosition keep);
   // The same, and the stored tree needs the space of older segments, which are only kept for peers.
   void release(storage::LogPosition keep);
-  // The disk has no space for the next segment.
+  // The disk has no space for the next segment, or for a write into the current one.
   [[nodiscard]] bool is_full() const { return is_full_; }
   [[nodiscard]] zab::DiskSpace disk_space() const;
   // The next three as LogIndex.

@@ -25,9 +25,6 @@ constexpr size_t kOutstandingCopies = 3;
 
 // A session ends in one entry that cannot be refused, and needs this much for each ephemeral znode.
 constexpr size_t kEphemeralEndBytes = 256;
-// Its checkpoint copies the pages of these znodes: at worst one each, and never more than all
-// pages.
-constexpr size_t kEphemeralPageBytes = 4'096;
 // The memory above the limit covers this share without a reservation.
 constexpr size_t kUnreservedPercent = 5;
 
@@ -52,14 +49,15 @@ const char* memory_refusals(zab::MemorySpace space) {
 }  // namespace
 
 MemoryUse count_memory(const replica::Replica& replica, const ClientPortStats& port,
-                       size_t checkpoint_bytes, size_t usable_bytes) {
+                       CheckpointMemory checkpoint, size_t usable_bytes) {
   const state::State& state = replica.state();
   const replica::Clients& clients = replica.clients();
   const replica::EtcdClients& etcd = replica.etcd();
   const size_t ephemerals = state.sessions.ephemeral_count();
   const size_t tree_bytes = state.tree.memory_bytes();
+  // A checkpoint copies the pages of these znodes: at worst one each, and never more than all.
   const size_t ending_bytes =
-      ephemerals * kEphemeralEndBytes + std::min(ephemerals * kEphemeralPageBytes, tree_bytes);
+      ephemerals * kEphemeralEndBytes + std::min(ephemerals * checkpoint.page_bytes, tree_bytes);
   const size_t unreserved_bytes =
       usable_bytes == 0 ? SIZE_MAX : usable_bytes / 100 * kUnreservedPercent;
   const size_t holes = std::min(state.tree.unused_bytes(), usable_bytes / 100 * kHolesPercent);
@@ -80,7 +78,7 @@ MemoryUse count_memory(const replica::Replica& replica, const ClientPortStats& p
       .buffers = (clients.outstanding_bytes() + etcd.outstanding_bytes()) * kOutstandingCopies +
                  port.own_unsent_bytes + clients.long_answers().held_bytes() +
                  clients.events().memory_bytes() + etcd.watches().queued_memory_bytes() +
-                 etcd.watches().shared_bytes() + checkpoint_bytes,
+                 etcd.watches().shared_bytes() + checkpoint.bytes,
       .reserved = ending_bytes - std::min(ending_bytes, unreserved_bytes),
       .holes = holes};
 }
@@ -91,12 +89,12 @@ void MemoryMonitor::set_cap(const config::Config& config) {
 }
 
 size_t MemoryMonitor::look(replica::Replica& replica, const ClientPortStats& port,
-                           size_t checkpoint_bytes, size_t resident_bytes, int64_t now_ms) {
-  stats_.use = count_memory(replica, port, checkpoint_bytes, stats_.usable_bytes);
+                           CheckpointMemory checkpoint, size_t resident_bytes, int64_t now_ms) {
+  stats_.use = count_memory(replica, port, checkpoint, stats_.usable_bytes);
   stats_.use.set_resident(resident_bytes, stats_.usable_bytes);
   const size_t connections = replica.clients().by_id().size() + replica.etcd().by_id().size();
-  const MemoryBudget budget =
-      memory_budget(stats_.usable_bytes, stats_.use, connections, stats_.own);
+  MemoryBudget budget = memory_budget(stats_.usable_bytes, stats_.use, connections, stats_.own);
+  budget.allowance.page_bytes = checkpoint.page_bytes;
   replica.set_memory(budget.allowance);
   const zab::MemorySpace own_before = std::exchange(stats_.own, budget.allowance.space);
   const zab::MemorySpace before = std::exchange(stats_.space, replica.zab().memory_space());

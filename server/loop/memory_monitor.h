@@ -25,9 +25,14 @@ struct MemoryStats {
   [[nodiscard]] size_t limit_bytes() const { return usable_bytes / 100 * kMemoryFullPercent; }
 };
 
-// Takes constant time. `checkpoint_bytes` are those of changes that are not in the stored tree yet.
+struct CheckpointMemory {
+  size_t bytes = 0;  // of changes that are not in the stored tree yet
+  size_t page_bytes = 0;
+};
+
+// Takes constant time.
 [[nodiscard]] MemoryUse count_memory(const replica::Replica& replica, const ClientPortStats& port,
-                                     size_t checkpoint_bytes, size_t usable_bytes);
+                                     CheckpointMemory checkpoint, size_t usable_bytes);
 
 class MemoryMonitor {
  public:
@@ -35,7 +40,7 @@ class MemoryMonitor {
   void set_cap(const config::Config& config);
   // Tells the replica what it may admit, and returns how much the next checkpoint may take.
   [[nodiscard]] size_t look(replica::Replica& replica, const ClientPortStats& port,
-                            size_t checkpoint_bytes, size_t resident_bytes, int64_t now_ms);
+                            CheckpointMemory checkpoint, size_t resident_bytes, int64_t now_ms);
   [[nodiscard]] const MemoryStats& stats() const { return stats_; }
 
  private:

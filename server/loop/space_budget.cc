@@ -10,7 +10,6 @@ namespace {
 
 // One request may delete many znodes: at most one for so many of its bytes.
 constexpr size_t kBytesPerDelete = 32;
-constexpr size_t kAlwaysPreparedBytes = storage::kTreeExtendBytesMin / 2;
 
 bool has_room(const storage::StoreSpace& space, const CheckpointBacklog& backlog, bool is_short) {
   // Requests wait until the log has shrunk, or until clients are told.
@@ -42,12 +41,9 @@ SpaceBudget space_budget(const storage::StoreSpace& space, const CheckpointBackl
   const bool is_short = backlog.commit_lacks_space || backlog.was_refused ||
                         backlog.mapped_write_waits || is_overrun ||
                         (space.is_full && space.room_bytes < least_bytes);
-  // The disk may have less by now than when it was last asked. Only the file's space is certain.
-  const size_t certain_bytes = std::max(space.prepared_bytes, kAlwaysPreparedBytes);
   return {.disk_space = is_short ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough,
           .is_full = space.is_full || backlog.mapped_write_waits,
           .is_overrun = is_overrun,
-          .outgrows_file = !is_short && needed_bytes > certain_bytes,
           .has_room = has_room(space, backlog, is_short)};
 }
 

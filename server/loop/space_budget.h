@@ -33,8 +33,6 @@ struct SpaceBudget {
   bool is_full = false;
   // Writes that other members accepted have started to use the reserve.
   bool is_overrun = false;
-  // The next checkpoint needs more than the file has, so it should start now.
-  bool outgrows_file = false;
   // Another request may be read. If not, the client waits.
   bool has_room = true;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <iterator>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -12,6 +13,7 @@
 #include "server/recovery/stored_tree.h"
 #include "server/system/bus_errors.h"
 #include "server/system/logging.h"
+#include "storage/compaction.h"
 #include "storage/descriptors.h"
 
 namespace topod::loop {
@@ -24,8 +26,6 @@ constexpr int64_t kReplaceAgainMs = 10'000;
 constexpr int64_t kReplaceAgainWritableMs = 3'600'000;
 // Between attempts to write a checkpoint for which there was no space.
 constexpr int64_t kWriteAgainMs = 1'000;
-// LMDB copies each page that a checkpoint changes into memory, at worst one page for each entry.
-constexpr size_t kDirtyPageBytes = 4'096;
 
 // Of a new file with this tree, generously: pages may be half empty. The file in use may be far
 // longer, for it does not shrink.
@@ -55,6 +55,15 @@ void fail_replacement(const TreeAdapter::Events& events, const Error& error) {
   std::_Exit(0);
 }
 
+void log_compaction(const Result<size_t>& freed) {
+  if (!freed) {
+    system::log_warn("store", "cannot compact the on-disk database; it is used as it is",
+                     {{"why", freed.error().what}});
+  } else if (*freed > 0) {
+    system::log_info("store", "compacted the on-disk database", {{"freedBytes", *freed}});
+  }
+}
+
 }  // namespace
 
 TreeAdapter::TreeAdapter(asio::io_context& io, storage::Store store, uint64_t generation,
@@ -67,6 +76,9 @@ TreeAdapter::TreeAdapter(asio::io_context& io, storage::Store store, uint64_t ge
       files_(files),
       has_threads_(has_threads),
       generation_(generation) {
+  if (storage::is_mostly_free(store) && storage::has_space_to_compact(store)) {
+    log_compaction(storage::compact(store));
+  }
   start(std::move(store));
 }
 
@@ -114,7 +126,16 @@ void TreeAdapter::start(storage::Store store) {
   callbacks.on_no_space = [this, post](bool no_space) {
     post([this, no_space] { lacks_space_ = no_space; });
   };
+  callbacks.on_compaction = [this, post](const Result<size_t>& freed) {
+    post([this, freed] {
+      log_compaction(freed);
+      for (const auto& answer : std::exchange(awaiting_compaction_, {}))
+        answer(freed.map([](size_t) {}));
+    });
+  };
+  page_bytes_ = store.space().page_bytes;
   thread_ = std::make_shared<storage::StoreThread>(std::move(store), options, std::move(callbacks));
+  if (!awaiting_compaction_.empty()) thread_->request_compaction();
 }
 
 void TreeAdapter::start_over() {
@@ -274,9 +295,15 @@ void TreeAdapter::checkpoint_if_due(const replica::Replica& replica, int64_t now
     if (auto refused = thread_->take_back()) take_back(std::move(*refused));
   }
   if (gathering_since_ms_ == 0 && !gathering_.empty()) gathering_since_ms_ = now_ms;
-  if (busy_ || gathering_.empty() || !is_due(now_ms)) return;
-  last_begin_ms_ = now_ms;
-  begin(replica);
+  if (busy_) return;
+  if (!gathering_.empty() && (is_due(now_ms) || !asking_compaction_.empty())) {
+    last_begin_ms_ = now_ms;
+    begin(replica);
+  }
+  if (asking_compaction_.empty()) return;
+  std::ranges::move(asking_compaction_, std::back_inserter(awaiting_compaction_));
+  asking_compaction_.clear();
+  thread_->request_compaction();
 }
 
 // The position stays the same: a restart skips the entries that the checkpoint covers. After an
@@ -292,8 +319,9 @@ void TreeAdapter::checkpoint_replayed(const state::State& state, const zab::Prom
   if (!busy_) ++replay_callbacks_;
 }
 
+// LMDB copies each page that a checkpoint changes into memory, at worst one page for each entry.
 bool TreeAdapter::is_over_memory_limit() const {
-  return 2 * gathering_.bytes() + gathering_.entries() * kDirtyPageBytes > memory_limit_;
+  return 2 * gathering_.bytes() + gathering_.entries() * page_bytes_ > memory_limit_;
 }
 
 Zxid TreeAdapter::request_checkpoint(Zxid applied) {
@@ -309,8 +337,7 @@ bool TreeAdapter::is_due(int64_t now_ms) const {
   if (refused_bytes_ > 0) return since_ms >= kWriteAgainMs;
   return is_requested_ || since_ms >= config_.checkpoint_interval_ms ||
          gathering_.entries() >= limits::kCheckpointMaxEntries ||
-         gathering_.bytes() >= limits::kCheckpointMaxBytes || !has_room_for(0, 0) ||
-         budget().outgrows_file;
+         gathering_.bytes() >= limits::kCheckpointMaxBytes || !has_room_for(0, 0);
 }
 
 // It is tried again together with what has changed since: what was deleted needs no space.

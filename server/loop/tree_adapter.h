@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <asio/io_context.hpp>
 
@@ -47,6 +48,7 @@ class TreeAdapter final : public TreeStore {
 
   void collect(const state::State& state, const state::Changes& changes) override;
   void switch_generation(uint64_t generation, ReplacedTree replaced) override;
+  void compact(Compacted answer) override { asking_compaction_.push_back(std::move(answer)); }
   [[nodiscard]] std::string path() const override {
     return storage::tree_path(config_.data_dir, generation_);
   }
@@ -87,6 +89,7 @@ class TreeAdapter final : public TreeStore {
   [[nodiscard]] size_t memory_bytes() const {
     return gathering_.bytes() + (busy_ ? under_way_bytes_ : 0);
   }
+  [[nodiscard]] size_t page_bytes() const { return page_bytes_; }
   // Writers wait, and a checkpoint starts, when writing it would take so much memory.
   void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
   // For the replay at a start, before the loop runs. Writes a checkpoint if enough was collected,
@@ -156,6 +159,9 @@ class TreeAdapter final : public TreeStore {
   storage::LogPosition previous_;   // of the last one that is durable
   size_t under_way_bytes_ = 0;
   size_t memory_limit_ = SIZE_MAX;
+  size_t page_bytes_ = 0;
+  std::vector<Compacted> asking_compaction_;    // They wait for the next checkpoint to begin.
+  std::vector<Compacted> awaiting_compaction_;  // They wait for the store thread.
   size_t replay_callbacks_ = 0;  // still to come, for checkpoints that the replay waited for
   bool is_requested_ = false;
   bool busy_ = false;

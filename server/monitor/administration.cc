@@ -95,7 +95,8 @@ admin::MachineStats Administration::machine_stats() const {
           .is_log_missing = sample.is_log_missing,
           .are_files_unusable = !sample.error.empty(),
           .is_remounted = sample.is_remounted,
-          .free_inodes = inodes};
+          .free_inodes = inodes,
+          .damaged_bytes = sample.damaged_bytes};
 }
 
 int64_t Administration::free_bytes() const {

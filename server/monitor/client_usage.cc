@@ -65,6 +65,7 @@ std::string_view name_of_op(int64_t op) {
     case EtcdMethod::kLeader: return "Leader";
     case EtcdMethod::kObserve: return "Observe";
     case EtcdMethod::kCompact:
+    case EtcdMethod::kDefragment:
     case EtcdMethod::kNothing: return "Compact";
     case EtcdMethod::kSnapshot: return "Snapshot";
     case EtcdMethod::kHistory: return "History";

@@ -1,6 +1,8 @@
 #include "server/recovery/startup.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "proto/base/mutants.h"
@@ -451,6 +453,23 @@ Result<OpenedData> open_data(const config::Config& config, const StartOptions& o
   OpenedData data = opening->take();
   data.load_ms = system::monotonic_ms() - began_ms;
   return data;
+}
+
+Result<OpenedData> open_data_once_there_is_space(const config::Config& config,
+                                                 const StartOptions& options,
+                                                 system::Entropy& entropy) {
+  const bool is_new =
+      storage::DataDir::is_new(storage::posix_file_system(), config.data_dir).value_or(true);
+  for (bool is_first = true;; is_first = false) {
+    auto data = open_data(config, options, entropy);
+    if (data || is_new || data.error().kind != Error::kNoSpace) return data;
+    if (is_first) {
+      system::log(system::Event::kDiskFull, system::LogLevel::kError, "start",
+                  "the disk is full, so the start waits. Free disk space",
+                  {{"why", data.error().what}});
+    }
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
 }
 
 }  // namespace topod::recovery

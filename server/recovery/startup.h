@@ -62,4 +62,10 @@ struct OpenedData {
 [[nodiscard]] Result<OpenedData> open_data(const config::Config& config,
                                            const StartOptions& options, system::Entropy& entropy);
 
+// An ordinary start needs no free space. If a repair of an existing directory finds the
+// disk full, this logs the reason and tries again every second.
+[[nodiscard]] Result<OpenedData> open_data_once_there_is_space(const config::Config& config,
+                                                               const StartOptions& options,
+                                                               system::Entropy& entropy);
+
 }  // namespace topod::recovery

@@ -43,6 +43,8 @@ struct MemoryAllowance {
   // Confined clients share these two limits (tenants.h).
   MemoryLimit for_all = {};
   MemoryLimit for_watches = {};
+  // A checkpoint takes so much for each page of the stored tree that it changes.
+  size_t page_bytes = 4'096;
 
   bool operator==(const MemoryAllowance&) const = default;
 };

@@ -227,6 +227,7 @@ std::optional<etcd::Refusal> Confinement::objection_to(EtcdMethod method,
     case kEmptyList: return std::nullopt;
     case kCompact:
     case kNothing:
+    case kDefragment:
     case kMoveLeader:
     case kSnapshot:
     case kHistory: break;

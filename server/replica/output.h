@@ -68,7 +68,8 @@ struct Output : zab::Output {
   std::vector<ClientOutput> clients;  // each connection at most once
   std::vector<ExpiredSession> expired;
   std::vector<LoginStep> logins;
-  std::vector<EtcdAnswer> etcd;  // in this order
+  std::vector<EtcdAnswer> etcd;              // in this order
+  std::vector<EtcdStream> defragmentations;  // calls that wait for a compaction of the stored tree
 
   void clear() {
     zab::Output::clear();
@@ -76,6 +77,7 @@ struct Output : zab::Output {
     expired.clear();
     logins.clear();
     etcd.clear();
+    defragmentations.clear();
     audited.clear();
   }
 };

@@ -391,6 +391,7 @@ Output& Replica::output() {
   }
   clients_.collect(output_);
   etcd_.collect(output_.etcd);
+  etcd_.collect_defragmentations(output_.defragmentations);
   return output_;
 }
 

@@ -10,6 +10,7 @@
 #include <fstream>
 
 #include "proto/base/escape.h"
+#include "storage/data_dir.h"
 
 namespace topod::system {
 
@@ -76,6 +77,20 @@ DirectorySample sample_directory(const std::string& directory, const char* exten
   return sample;
 }
 
+// The operator may do anything with these directories, so errors do not count.
+uint64_t damaged_bytes_in(const std::string& directory) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  const std::filesystem::directory_iterator end;
+  for (std::filesystem::directory_iterator it(directory, error); !error && it != end;
+       it.increment(error)) {
+    if (!it->path().filename().string().starts_with(storage::kDamagedPrefix)) continue;
+    std::string ignored;
+    bytes += sample_directory(it->path(), "", ignored).bytes;
+  }
+  return bytes;
+}
+
 // Returns the first line of a file: an empty one if the file is missing, and none after an error.
 std::optional<std::string> read_backup_note(const std::string& path) {
   struct stat status {};
@@ -127,6 +142,10 @@ FileSample sample_files(const SampledPaths& paths) {
   sample.tree_bytes = sample_directory(paths.tree_dir, ".mdb", sample.error).bytes;
   const DirectorySample log = sample_directory(paths.log_dir, ".seg", sample.error);
   sample.log_bytes = log.bytes;
+  sample.damaged_bytes = damaged_bytes_in(paths.data_dir);
+  if (std::error_code error; !std::filesystem::equivalent(paths.log_dir, paths.data_dir, error)) {
+    sample.damaged_bytes += damaged_bytes_in(paths.log_dir);
+  }
   sample.is_log_missing = log.has_no_data;
   if (const auto times = read_backup_note(paths.data_dir + "/backup-times")) {
     sample.backup_times = times->substr(0, times->find_first_not_of("0123456789,"));

@@ -27,6 +27,7 @@ struct FileSample {
   std::optional<uint64_t> data_device;
   uint64_t tree_bytes = 0;
   uint64_t log_bytes = 0;
+  uint64_t damaged_bytes = 0;  // in the damaged-N directories of the data and of the log
   // The contents of the files that `topoctl backup` writes. Unreadable times have no value.
   std::optional<std::string> backup_times;
   std::string backup_error;

@@ -1,6 +1,7 @@
 #include "storage/wal/log.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -67,21 +68,16 @@ Result<> Log::start(LogScan scan) {
   end_ = recovered_.end;
   hash_ = recovered_.end_hash;
   sealed_ = recovered_.sealed || recovered_.batches == 0;
-  return clear(recovered_.dirty)
-      .and_then([&] { return adopt_unfinished_spare(); })
-      .and_then([&] { return adopt_segments(); })
-      .and_then([&] { return open_current(); })
-      .and_then([&] { return give_up_pending_snapshot(); });
-}
-
-Result<> Log::clear(const std::vector<DirtyRange>& ranges) {
-  if (MUTANT(TornTailKept)) return {};
-  for (const DirtyRange& range : ranges) {
-    auto file = TRY(file_system_.open(segment_path(dir_, range.segment),
-                                      {.write = true, .direct = true, .durable = true}));
-    TRY(write_zeros(*file, range.begin, range.end));
+  for (const DirtyRange& range : recovered_.dirty) {
+    if (MUTANT(TornTailKept)) break;
+    waiting_.push_back({{range.segment, range.begin}, range.end - range.begin, {}});
   }
-  return {};
+  TRY(adopt_unfinished_spare());
+  TRY(adopt_segments());
+  durable_end_ = end_;
+  TRY(open_current());
+  if (const auto cleared = flush(); !cleared && !has_waiting_writes()) TRY(cleared);
+  return give_up_pending_snapshot();
 }
 
 Result<> Log::adopt_unfinished_spare() {
@@ -131,7 +127,7 @@ Result<> Log::give_up_pending_snapshot() {
   batch.add(LogRecordKind::kTruncate, contents_.last_zxid_before_pending(), 0, {});
   if (!has_room(batch.bytes().size())) TRY(prepare_whole_spare());
   const std::string_view piece = batch.bytes();
-  TRY(append({&piece, 1}));
+  if (const auto end = append({&piece, 1}); !end && !has_waiting_writes()) TRY(end);
   return {};
 }
 
@@ -156,9 +152,12 @@ Result<> Log::enlarge_segments_for(size_t record_bytes) {
   }
   if (needed > options_.segment_bytes) return {};
   while (!spares_.empty() && spares_.front().size < needed) {
+    TRY(flush());
+    TRY(sync_names());
     TRY(file_system_.remove(segment_path(dir_, spares_.back().number)));
-    TRY(file_system_.sync_dir(dir_));
     spares_.pop_back();
+    are_names_synced_ = false;
+    TRY(sync_names());
   }
   return {};
 }
@@ -193,16 +192,56 @@ Result<LogPosition> Log::append(std::span<const std::string_view> pieces) {
   }
   TRY(write_batch(pieces, record_bytes, header));
   sealed_ = false;
-  return end_;
+  return outcome();
 }
 
 Result<LogPosition> Log::seal() {
-  if (sealed_ || !fits_current(0) || writable_bytes() == 0) return end_;
+  if (sealed_ || !fits_current(0)) return outcome();
   BatchHeader header;
   header.flags = kFlagSeal;
   TRY(write_batch({}, 0, header));
   sealed_ = true;
-  return end_;
+  return outcome();
+}
+
+Result<LogPosition> Log::outcome() const {
+  if (waiting_.empty()) return end_;
+  return io_failure("write", segment_path(dir_, waiting_.front().place.segment), ENOSPC);
+}
+
+// A failed flush may have dropped the bytes from the cache, so each attempt writes them again.
+Result<LogPosition> Log::flush() {
+  CHECK_MSG(!failed_, "the log is used after an error");
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const auto written = write_durably(waiting_.front());
+    if (written) continue;
+    failed_ = written.error().kind != Error::kNoSpace;
+    if (failed_) waiting_.clear();
+    return tl::unexpected(written.error());
+  }
+  return durable_end_ = end_;
+}
+
+Result<> Log::write_durably(const WaitingWrite& write) {
+  // The path is not used for the current segment, because its directory may have been deleted.
+  std::unique_ptr<File> other;
+  if (write.place.segment != current_.number) {
+    other = TRY(file_system_.open(segment_path(dir_, write.place.segment),
+                                  {.write = true, .direct = true, .durable = true}));
+  }
+  File& file = other ? *other : *file_;
+  const uint64_t offset = write.place.offset;
+  if (write.batch.size() == 0) return write_zeros(file, offset, offset + write.size);
+  if (MUTANT(FailedWriteOnlySynced)) return file.sync();
+  return file.write(offset, {write.batch.data(), write.size});
+}
+
+Result<> Log::claim_room(uint64_t bytes) {
+  const uint64_t here = std::min(bytes, current_.size - end_.offset);
+  TRY(write_durably({end_, here, {}}));
+  if (spares_.empty() || here == bytes) return {};
+  const Segment& next = spares_.front();
+  return write_durably({{next.number, 0}, std::min(bytes - here, next.size), {}});
 }
 
 Result<> Log::write_batch(std::span<const std::string_view> pieces, size_t record_bytes,
@@ -222,12 +261,17 @@ Result<> Log::write_batch(std::span<const std::string_view> pieces, size_t recor
   builder_.add(filler.bytes());
   const auto bytes = builder_.finish(header);
   CHECK(end_.offset + bytes.size() <= current_.size);
-  if (const auto written = file_->write(end_.offset, bytes); !written) {
-    failed_ = true;
-    return written;
+  const Result<> written = waiting_.empty() ? file_->write(end_.offset, bytes) : Result<>();
+  failed_ = !written && written.error().kind != Error::kNoSpace;
+  if (failed_) return written;
+  if (!written || !waiting_.empty()) {
+    WaitingWrite& write = waiting_.emplace_back(WaitingWrite{end_, bytes.size(), {}});
+    write.batch.reserve(bytes.size());
+    std::ranges::copy(bytes, write.batch.data());
   }
   end_.offset += bytes.size();
   hash_ = header.hash;
+  if (waiting_.empty()) durable_end_ = end_;
   return {};
 }
 
@@ -242,10 +286,10 @@ Result<> Log::write_head() {
 }
 
 Result<LogPosition> Log::begin_segment() {
-  if (end_.offset == 0) return end_;  // it stands before one
+  if (end_.offset == 0) return outcome();  // it stands before one
   TRY(prepare_whole_spare());
   TRY(enter_next_segment());
-  return end_;
+  return outcome();
 }
 
 Result<> Log::enter_next_segment() {
@@ -264,7 +308,8 @@ Result<> Log::enter_next_segment() {
   TRY(write_head());
   // Now the oldest may be one too many. By the next checkpoint a new file would be in preparation,
   // and this one would have to be removed, which stops some disks for a tenth of a second.
-  return trim(keep_);
+  const Result<> trimmed = trim(keep_);
+  return !trimmed && trimmed.error().kind == Error::kNoSpace ? Result<>() : trimmed;
 }
 
 // ---- preparing space -----------------------------------------------------------------------
@@ -292,6 +337,7 @@ Result<> Log::prepare_whole_spare() {
 }
 
 Result<> Log::begin_spare() {
+  TRY(sync_names());
   const std::string path = dir_ + "/" + std::string(kSpareName);
   if (spare_exists_) {
     auto file = TRY(file_system_.open(path, {.write = true, .direct = true}));
@@ -382,8 +428,9 @@ Result<> Log::release() {
     TRY(give_up_oldest());
   }
   if (spares_.empty() || !spare_exists_ || spare_file_) return {};
+  TRY(file_system_.remove(dir_ + "/" + std::string(kSpareName)));
   spare_exists_ = false;
-  return file_system_.remove(dir_ + "/" + std::string(kSpareName));
+  return {};
 }
 
 uint64_t Log::room_bytes() const {
@@ -392,16 +439,23 @@ uint64_t Log::room_bytes() const {
   return bytes;
 }
 
+// Each change is durable before the next, and before anything is overwritten: a crash leaves no gap
+// in the middle and no segment with another's bytes.
 Result<> Log::give_up_oldest() {
+  TRY(sync_names());
   const std::string path = segment_path(dir_, old_.front().number);
   const bool reuse = !spare_exists_ && old_.front().size == options_.segment_bytes;
   TRY(reuse ? file_system_.rename(path, dir_ + "/" + std::string(kSpareName))
             : file_system_.remove(path));
-  // Durable one by one, and before anything is overwritten: a crash leaves no gap in the middle
-  // and no segment with another's bytes.
-  TRY(file_system_.sync_dir(dir_));
   if (reuse) spare_exists_ = true;
   old_.erase(old_.begin());
+  are_names_synced_ = false;
+  return sync_names();
+}
+
+Result<> Log::sync_names() {
+  if (!are_names_synced_) TRY(file_system_.sync_dir(dir_));
+  are_names_synced_ = true;
   return {};
 }
 

@@ -1,10 +1,14 @@
 // The log: makes records durable in one order. Synchronous; used by the log thread, and by tests
 // without a thread.
 //
-// Rules, each with a test: one flush in flight; nothing written is ever rewritten; a batch is
-// acknowledged only after its flush; any error of a write or flush ends the use of the log (never
-// retried: read it again from the disk after a restart); segments are filled with zeros and synced
-// before use, so that an append changes no metadata and cannot run out of space.
+// Rules, each with a test: one flush in flight; nothing durable is ever rewritten; a batch is
+// acknowledged only after its flush; segments are filled with zeros and synced before use, so that
+// an append changes no metadata.
+//
+// An append still needs free space if the segment is copy-on-write. A write that fails for lack of
+// space waits, with all later ones, until `flush` has written the same bytes to the same place
+// again. Every other call that fails with kNoSpace may be repeated. Any other error of a write or
+// flush ends the use of the log, which is read again from the disk after a restart.
 //
 // One thread at a time. Offsets and sizes in bytes.
 #pragma once
@@ -47,7 +51,8 @@ class Log {
  public:
   // Reads the log in the folder and makes it ready for appending; creates folder and first
   // segment if there are none. A torn tail is cleared, a snapshot that never took effect given up.
-  // `from`: as in `scan_log`. A damaged log is left as it is.
+  // On a full disk those two writes wait for `flush`. `from`: as in `scan_log`. A damaged log is
+  // left as it is.
   static tl::expected<std::unique_ptr<Log>, LogOpenError> open(FileSystem& file_system,
                                                                std::string dir,
                                                                const LogIdentity& identity,
@@ -60,7 +65,8 @@ class Log {
   [[nodiscard]] const LogScan& recovered() const { return recovered_; }
   // What holds now.
   [[nodiscard]] const LogContents& contents() const { return contents_; }
-  [[nodiscard]] LogPosition end() const { return end_; }
+  // The end of what is durable.
+  [[nodiscard]] LogPosition end() const { return durable_end_; }
   // For readers of the same log.
   [[nodiscard]] FileSystem& file_system() const { return file_system_; }
   [[nodiscard]] const std::string& dir() const { return dir_; }
@@ -75,11 +81,16 @@ class Log {
 
   // Makes the records durable as one batch; `pieces` are whole encoded records. Requires
   // `has_room`. Returns the end of the log, a place for a checkpoint that covers all of it.
-  // After an error nothing but destruction is allowed.
+  // After kNoSpace the batch waits for `flush`. After another error only destruction is allowed.
   Result<LogPosition> append(std::span<const std::string_view> pieces);
   // Marks the last batch as durable for later readers. Does nothing if it is marked already or
-  // there is no room.
+  // there is no room. It fails like `append`.
   Result<LogPosition> seal();
+  // Repeats the writes that wait for space, in order. It returns and fails like `append`.
+  Result<LogPosition> flush();
+  [[nodiscard]] bool has_waiting_writes() const { return !waiting_.empty(); }
+  // Overwrites this much unused room with zeros, so that it no longer shares blocks with a copy.
+  Result<> claim_room(uint64_t bytes);
 
   // Continues in the next segment even if there is room; prepares it if necessary.
   Result<LogPosition> begin_segment();
@@ -106,8 +117,6 @@ class Log {
   [[nodiscard]] uint64_t retained_bytes() const;
   // Prepared and not used.
   [[nodiscard]] uint64_t room_bytes() const;
-  // The part of `room_bytes` that can be written now: see File::overwritable_bytes.
-  [[nodiscard]] uint64_t writable_bytes() const { return file_->overwritable_bytes(room_bytes()); }
   // Where the oldest retained segment begins.
   [[nodiscard]] LogPosition begin() const;
 
@@ -117,10 +126,18 @@ class Log {
     uint64_t size = 0;
   };
 
+  struct WaitingWrite {
+    LogPosition place;
+    size_t size = 0;
+    AlignedBuffer batch;  // It is empty for a write of zeros.
+  };
+
   Log(FileSystem& file_system, std::string dir, const LogIdentity& identity,
       const LogOptions& options);
   Result<> start(LogScan scan);
-  Result<> clear(const std::vector<DirtyRange>& ranges);
+  Result<> write_durably(const WaitingWrite& write);
+  [[nodiscard]] Result<LogPosition> outcome() const;
+  Result<> sync_names();
   Result<> adopt_segments();
   Result<> adopt_unfinished_spare();
   Result<> create_first_segment();
@@ -153,7 +170,10 @@ class Log {
   std::unique_ptr<File> file_;  // of the current segment
   std::deque<Segment> spares_;  // ready for use
   LogPosition keep_;            // a restart reads from here, as far as is known
-  LogPosition end_;
+  LogPosition end_;             // of all batches, including those that wait
+  LogPosition durable_end_;
+  std::deque<WaitingWrite> waiting_;
+  bool are_names_synced_ = true;
   size_t block_bytes_ = kDirectAlignBytes;  // batches end at a multiple of this
   uint64_t hash_ = 0;                       // of the last batch
   bool sealed_ = true;                      // nothing to prove

@@ -21,7 +21,10 @@ constexpr size_t kKeepBatches = 16;
 
 LogThread::LogThread(std::unique_ptr<Log> log, const LogThreadOptions& options,
                      LogCallbacks callbacks)
-    : options_(options), callbacks_(std::move(callbacks)), log_(std::move(log)) {
+    : options_(options),
+      callbacks_(std::move(callbacks)),
+      log_(std::move(log)),
+      reserve_(log_->file_system(), log_->dir(), options.reserve_bytes) {
   prepare_at_ = Clock::now();
   seal_at_ = Clock::now() + options_.seal_after;
   room_bytes_ = log_->room_bytes();
@@ -87,10 +90,13 @@ void LogThread::stop() {
 
 void LogThread::run() {
   const ScopedDescriptorWait wait;
+  if (!look_for_space(Clock::now())) return;
   while (wait_for_work()) {
     if (!write_queue() || !housekeep()) return;
   }
-  if (const auto sealed = log_->seal(); !sealed) fail(sealed.error());
+  if (const auto sealed = log_->seal(); !sealed && sealed.error().kind != Error::kNoSpace) {
+    fail(sealed.error());
+  }
 }
 
 LogThread::Clock::time_point LogThread::next_deadline() const {
@@ -168,9 +174,15 @@ bool LogThread::write_queue() {
 }
 
 bool LogThread::write_pieces(uint64_t records, size_t bytes) {
-  if (!wait_for_room(bytes) || !wait_until_writable(bytes)) return false;
-  const auto begin = Clock::now();
-  const auto end = log_->append(pieces_);
+  if (!wait_for_room(bytes)) return false;
+  auto begin = Clock::now();
+  auto end = log_->append(pieces_);
+  if (!end && end.error().kind == Error::kNoSpace) end = flush_with_reserve();
+  while (!end && end.error().kind == Error::kNoSpace) {
+    if (!wait_for_retry(Clock::now() + options_.retry_space_after) || !trim_log()) return false;
+    begin = Clock::now();
+    end = flush_with_reserve();
+  }
   if (!end) {
     fail(end.error());
     return false;
@@ -200,8 +212,9 @@ bool LogThread::wait_for_room(size_t bytes) {
     }
     if (!trim_log()) return false;
     if (const auto enlarged = log_->enlarge_segments_for(bytes); !enlarged) {
-      fail(enlarged.error());
-      return false;
+      if (!postpone_or_fail(enlarged.error())) return false;
+      if (!wait_for_retry(Clock::now() + options_.retry_space_after)) return false;
+      continue;
     }
     if (Clock::now() < prepare_at_) {
       if (!wait_for_retry(prepare_at_)) return false;
@@ -213,12 +226,34 @@ bool LogThread::wait_for_room(size_t bytes) {
   return true;
 }
 
-// A write that fails is fatal, so it is not begun while a copy-on-write disk has no space for it.
-bool LogThread::wait_until_writable(size_t bytes) {
-  while (log_->writable_bytes() < batch_bytes(bytes)) {
-    note_space();
-    if (!trim_log() || !wait_for_retry(Clock::now() + options_.retry_space_after)) return false;
+// Gives the waiting writes what is not needed for a restart. The rest of that space goes to the
+// room of the log at once, because another writer would soon take it.
+Result<LogPosition> LogThread::flush_with_reserve() {
+  reserve_.spend();
+  if (!missing_file_) {
+    const auto released = log_->release();
+    if (!released && released.error().code == ENOENT) missing_file_ = released.error();
   }
+  const auto end = log_->flush();
+  if (end && !missing_file_) static_cast<void>(log_->claim_room(options_.reserve_bytes / 2));
+  note_space();
+  return end;
+}
+
+// False after a fatal error.
+bool LogThread::look_for_space(Clock::time_point now) {
+  if (now < look_at_) return true;
+  look_at_ = now + options_.retry_space_after;
+  if (log_->has_waiting_writes()) {
+    const auto end = flush_with_reserve();
+    if (!end && end.error().kind != Error::kNoSpace) {
+      fail(end.error());
+      return false;
+    }
+  } else if (!missing_file_) {
+    reserve_.renew();
+  }
+  note_space();
   return true;
 }
 
@@ -259,13 +294,14 @@ bool LogThread::housekeep() {
   if (!trim_log() || !shrink_log(now)) return false;
   if (unsealed_ && now >= seal_at_) {
     const auto sealed = log_->seal();
-    if (!sealed) {
+    if (!sealed && sealed.error().kind != Error::kNoSpace) {
       fail(sealed.error());
       return false;
     }
+    if (!sealed) look_at_ = now;
     unsealed_ = false;
   }
-  if (taken_.empty()) note_space();
+  if (!look_for_space(now)) return false;
   // With records waiting, preparing goes on between flushes, and only as much as needed.
   if (taken_.empty() && !spare_ready_ && now >= prepare_at_) return prepare(kPrepareStepBytes);
   return true;
@@ -289,9 +325,10 @@ bool LogThread::prepare(size_t budget_bytes) {
 }
 
 void LogThread::note_space() {
-  const uint64_t writable = log_->writable_bytes();
-  room_bytes_.store(writable, std::memory_order_relaxed);
-  const bool no_space = spare_lacks_space_ || writable < log_->room_bytes();
+  const bool waits = log_->has_waiting_writes();
+  room_bytes_.store(waits ? 0 : log_->room_bytes(), std::memory_order_relaxed);
+  lacks_reserve_.store(reserve_.is_spent(), std::memory_order_relaxed);
+  const bool no_space = spare_lacks_space_ || waits || reserve_.is_spent();
   if (no_space_ == no_space) return;
   no_space_ = no_space;
   callbacks_.on_no_space(no_space);
@@ -300,6 +337,7 @@ void LogThread::note_space() {
 // If the directory has been deleted, the server's memory may hold the last copy of its data. The
 // step is never repeated, because another server may use the same path by then.
 bool LogThread::postpone_or_fail(const Error& error) {
+  if (error.kind == Error::kNoSpace) return true;  // The next trim or preparation repeats it.
   if (error.code == ENOENT) {
     missing_file_ = error;
   } else {

@@ -6,12 +6,11 @@
 // must only post. A batch handed in is owned by the log until it is durable and is then handed out
 // again by `make_batch`.
 //
-// Errors: any failed write or flush, and any failure of preparing other than a full disk, is
-// reported once by `on_fatal`; nothing is written after it, and the process must end. A full disk
-// while preparing is a state, not an error: it is tried again every second, and what does not fit
-// into prepared space waits, unacknowledged. Copy-on-write segments count as prepared only as far
-// as the disk has free space. If a file of the log has been deleted, the thread stops preparing and
-// trimming segments, and reports that error only when a record does not fit.
+// Errors: a full disk is a state. A write or a preparation that finds no space is tried again every
+// second, and records wait meanwhile, unacknowledged. A failed write first gets the space of the
+// DiskReserve. Any other error is reported once by `on_fatal`; nothing is written after it, and the
+// process must end. If a file of the log has been deleted, the thread stops preparing and trimming
+// segments, and reports that error only when a record does not fit.
 #pragma once
 
 #include <atomic>
@@ -26,6 +25,7 @@
 #include <vector>
 
 #include "proto/base/error.h"
+#include "storage/wal/disk_reserve.h"
 #include "storage/wal/log.h"
 #include "storage/wal/wakeup.h"
 
@@ -46,6 +46,7 @@ struct LogThreadOptions {
   uint32_t max_batch_records = limits::kMaxBatchRecords;
   // Once no segment has been entered for this long, the log shrinks by one segment a second.
   std::chrono::milliseconds shrink_after{10'000};
+  size_t reserve_bytes = 0;  // of the DiskReserve; 0: there is none
 };
 
 struct LogCallbacks {
@@ -77,8 +78,12 @@ class LogThread {
   [[nodiscard]] size_t queued_bytes() const {
     return queued_bytes_.load(std::memory_order_relaxed);
   }
-  // Prepared for them and for later ones.
+  // Prepared for them and for later ones. It is 0 while a write waits for space.
   [[nodiscard]] size_t room_bytes() const { return room_bytes_.load(std::memory_order_relaxed); }
+  // The DiskReserve is spent, and the disk has no space for a new one.
+  [[nodiscard]] bool lacks_reserve() const {
+    return lacks_reserve_.load(std::memory_order_relaxed);
+  }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -99,7 +104,8 @@ class LogThread {
   bool housekeep();
   bool shrink_log(Clock::time_point now);
   bool prepare(size_t budget_bytes);
-  bool wait_until_writable(size_t bytes);
+  Result<LogPosition> flush_with_reserve();
+  bool look_for_space(Clock::time_point now);
   bool wait_for_retry(Clock::time_point retry_at);
   void note_space();
   // Returns true if the thread may go on.
@@ -109,9 +115,11 @@ class LogThread {
   const LogThreadOptions options_;
   const LogCallbacks callbacks_;
   std::unique_ptr<Log> log_;  // of the log thread
+  DiskReserve reserve_;       // of the log thread
 
   std::atomic<size_t> queued_bytes_ = 0;
   std::atomic<size_t> room_bytes_ = 0;
+  std::atomic<bool> lacks_reserve_ = false;
 
   Wakeup wake_;
 
@@ -137,6 +145,7 @@ class LogThread {
   Clock::time_point seal_at_;
   Clock::time_point prepare_at_;
   Clock::time_point shrink_at_;
+  Clock::time_point look_at_;
   uint64_t segment_ = 0;  // in which the log ended when `shrink_at_` was set
 
   std::thread thread_;  // last: everything else exists when it starts

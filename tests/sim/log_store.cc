@@ -85,7 +85,13 @@ void LogStore::begin_flush() {
 
 void LogStore::end_flush() {
   const std::string_view piece = batch_.bytes();
-  const auto end = log_.append({&piece, 1});
+  auto end = batch_waits_ ? log_.flush() : log_.append({&piece, 1});
+  if (!batch_waits_ && !end && end.error().kind == Error::kNoSpace) end = log_.flush();
+  batch_waits_ = !end && end.error().kind == Error::kNoSpace;
+  if (batch_waits_) {
+    note_no_space();
+    return world_.after(kRetrySpaceUs, alive([this] { end_flush(); }));
+  }
   if (!end) return fail(end.error());
   durable_ += batch_.records();
   queued_bytes_ -= piece.size();
@@ -100,11 +106,11 @@ void LogStore::end_flush() {
 
 void LogStore::interrupt() {
   const std::string_view piece = batch_.bytes();
-  if (!flushing_ || failed_ || !log_.has_room(piece.size())) return;
+  if (!flushing_ || failed_ || (!batch_waits_ && !log_.has_room(piece.size()))) return;
   // The batch, or the head of the segment that it opens.
   const auto phase = static_cast<storage::CallPhase>(world_.random().below(3));
   disk_.crash_at_call(disk_.calls() + 1 + world_.random().below(2), phase);
-  static_cast<void>(log_.append({&piece, 1}));
+  static_cast<void>(batch_waits_ ? log_.flush() : log_.append({&piece, 1}));
 }
 
 void LogStore::fail(const Error& error) {
@@ -120,14 +126,18 @@ bool LogStore::prepare() {
       fail(ready.error());
       return false;
     }
-    if (!std::exchange(no_space_, true)) {
-      events_.no_space(true);
-      world_.after(kRetrySpaceUs, alive([this] { try_space_again(); }));
-    }
+    note_no_space();
     return false;
   }
+  if (batch_waits_) return !*ready;
   if (*ready && std::exchange(no_space_, false)) events_.no_space(false);
   return true;
+}
+
+void LogStore::note_no_space() {
+  if (std::exchange(no_space_, true)) return;
+  events_.no_space(true);
+  world_.after(kRetrySpaceUs, alive([this] { try_space_again(); }));
 }
 
 // Writes are refused meanwhile, so nobody else would.
@@ -140,7 +150,8 @@ void LogStore::try_space_again() {
 void LogStore::seal_when_idle() {
   world_.after(limits::kSealAfterMs * kMillisecond, alive([this, then = durable_] {
                  if (flushing_ || durable_ != then || failed_) return;
-                 if (const auto end = log_.seal(); !end) fail(end.error());
+                 const auto end = log_.seal();
+                 if (!end && end.error().kind != Error::kNoSpace) fail(end.error());
                }));
 }
 

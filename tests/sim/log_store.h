@@ -67,6 +67,7 @@ class LogStore final : public loop::LogStore {
   storage::RecordBatch take_batch();
   [[nodiscard]] bool prepare();
   void fail(const Error& error);
+  void note_no_space();
   void try_space_again();
   void seal_when_idle();
   [[nodiscard]] int64_t now_ms() const { return world_.now_us() / kMillisecond; }
@@ -91,6 +92,7 @@ class LogStore final : public loop::LogStore {
   int64_t flush_ends_us_ = 0;
   bool flushing_ = false;
   bool failed_ = false;
+  bool batch_waits_ = false;  // The log has taken it, and found no space.
   bool no_space_ = false;
   loop::LogIndex index_;
 };

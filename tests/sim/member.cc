@@ -219,6 +219,8 @@ void Member::change_state() {
 void Member::fill_disk() {
   if (std::exchange(is_full_, true)) return;
   world_.note("disk is full", id_);
+  // Every second time, even the prepared segments cannot be written.
+  disk_->set_copies_on_write(disk_->calls() % 2 == 0);
   disk_->set_capacity(UINT64_MAX - disk_->free_bytes(kLogDir).value());
 }
 

@@ -251,6 +251,7 @@ struct Aim {
 };
 const std::vector<Aim> kAims = {
     {Mutant::kSyncUnconfirmed, {"lone-leaders"}, 3},
+    {Mutant::kFailedWriteOnlySynced, {"full-disks", "power-cuts"}},
     {Mutant::kMovedSessionWrites, {"broken-links", "client-losses", "pauses"}},
     {Mutant::kExpiryIgnoresAttachment, {"late-returns"}},
     {Mutant::kAloneByFile, {"short-epochs"}, 1},

@@ -31,7 +31,7 @@ enum class EtcdMethod : uint8_t {
   kAlarm,
   kHealth,  // of gRPC's own service, as probes ask it
   kHealthWatch,
-  kNothing,  // a change that topod does not need, such as a defragmentation
+  kNothing,  // a change that topod does not need, such as turning authentication off
   kMoveLeader,
   kEmptyList,  // of users or roles
   kSnapshot,   // one request and many responses; the client port serves those who may ask for it
@@ -44,6 +44,7 @@ enum class EtcdMethod : uint8_t {
   kHistory,      // topod's own, and served like kSnapshot
   kRangeStream,  // one request and many responses
   kHeartbeats,   // topod's own, for `topoctl proxy`
+  kDefragment,
 };
 
 // Clients enable features by this version, such as requests for the progress of watches.

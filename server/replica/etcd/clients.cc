@@ -27,6 +27,7 @@ bool always_changes(EtcdMethod method) {
     case EtcdMethod::kResign:
     case EtcdMethod::kCompact:
     case EtcdMethod::kNothing:
+    case EtcdMethod::kDefragment:
     case EtcdMethod::kMoveLeader: return true;
     default: return false;
   }
@@ -35,6 +36,13 @@ bool always_changes(EtcdMethod method) {
 // HealthCheckResponse: its only field is the status, SERVING or NOT_SERVING.
 constexpr std::string_view kServing("\x08\x01", 2);
 constexpr std::string_view kNotServing("\x08\x02", 2);
+constexpr etcd::Refusal kNoSpaceToCompact{
+    etcd::kResourceExhausted,
+    "no space was freed, because the disk has no room for a copy of the live data. New writes "
+    "reuse the free pages of the database. Free disk space to compact it"};
+constexpr etcd::Refusal kCompactionFailed{
+    etcd::kFailedPrecondition,
+    "no space was freed, because the database could not be copied. The server's log says why"};
 constexpr etcd::Refusal kSnapshotDenied{
     etcd::kPermissionDenied,
     "permission denied: a snapshot needs the superuser's certificate, or one made by `topoctl "
@@ -210,6 +218,7 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
         move_leader(stream, request->target_id());
       }
       break;
+    case EtcdMethod::kDefragment: defragmentations_.push_back(stream); break;
     case EtcdMethod::kNothing:
     case EtcdMethod::kEmptyList: calls_.answer(stream, etcd::LeaseRevokeResponse()); break;
     case EtcdMethod::kSnapshot: calls_.refuse_and_audit(stream, kSnapshotDenied, bytes); break;
@@ -230,6 +239,13 @@ void EtcdClients::announce_stop() {
 void EtcdClients::sync_for_backup(const EtcdStream& stream) {
   calls_.requested(stream, EtcdMethod::kSnapshot);
   reads_.wait(stream, EtcdMethod::kSnapshot, {});
+}
+
+void EtcdClients::defragmented(const EtcdStream& stream, const Result<>& done) {
+  if (!calls_.all().contains(stream)) return;
+  if (done) return calls_.answer(stream, etcd::LeaseRevokeResponse());
+  calls_.refuse(stream,
+                done.error().kind == Error::kNoSpace ? kNoSpaceToCompact : kCompactionFailed);
 }
 
 void EtcdClients::drained(const EtcdStream& stream) {

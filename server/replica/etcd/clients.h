@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "proto/base/address.h"
+#include "proto/base/error.h"
 #include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
@@ -50,6 +51,8 @@ class EtcdClients {
   void congested(const EtcdStream& stream) { watches_.congested(stream); }
   // All responses of this stream have been written, so it can take more.
   void drained(const EtcdStream& stream);
+  // The loop has carried out a Defragment call.
+  void defragmented(const EtcdStream& stream, const Result<>& done);
   // The reads of a full connection wait until its client has taken the earlier responses.
   void set_full(ConnectionId id, bool is_full) { reads_.set_full(id, is_full); }
   // The connection is gone, and so are its calls. Its leases live on.
@@ -103,6 +106,11 @@ class EtcdClients {
   // ---- outputs -------------------------------------------------------------------------------
   // Moves the responses of this turn into `answers`.
   void collect(std::vector<EtcdAnswer>& answers);
+  // Moves the Defragment calls of this turn into `calls`.
+  void collect_defragmentations(std::vector<EtcdStream>& calls) {
+    calls.insert(calls.end(), defragmentations_.begin(), defragmentations_.end());
+    defragmentations_.clear();
+  }
   // Returns the writes that were refused since the last call, if the server has an audit log.
   [[nodiscard]] std::vector<AuditEvent> take_refusals() { return calls_.take_refusals(); }
   // Whether `answer_reads` has work left for the next turn.
@@ -175,6 +183,7 @@ class EtcdClients {
   ProxyHeartbeats heartbeats_{parts_.config, parts_.state, answers_};
   std::vector<Held> held_;
   std::map<EtcdStream, Move> moves_;
+  std::vector<EtcdStream> defragmentations_;
   bool has_more_reads_ = false;
   bool is_active_ = false;  // a client has connected, if only to probe this server
   bool keeps_history_ = false;

@@ -45,8 +45,9 @@ void EtcdWrites::delete_range(const EtcdStream& stream, std::string_view bytes) 
     return calls_.refuse(stream, *objection);
   }
   check_size({.stream = stream,
-              .check = state::EtcdSizeCheck(
-                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
+              .check = state::EtcdSizeCheck(parts_.state, *request,
+                                            {.memory_bytes = deletion_memory(parts_.config.memory),
+                                             .page_bytes = parts_.config.memory.page_bytes}),
               .op = state::EtcdWrite::kDeleteRange,
               .needs = {.makes_space = true}},
              bytes);
@@ -70,8 +71,9 @@ void EtcdWrites::txn(const EtcdStream& stream, std::string_view bytes) {
   if (!is_read_only && calls_.is_restricted(stream))
     return calls_.refuse_and_audit(stream, etcd::kDenied, bytes);
   check_size({.stream = stream,
-              .check = state::EtcdSizeCheck(
-                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
+              .check = state::EtcdSizeCheck(parts_.state, *request,
+                                            {.memory_bytes = deletion_memory(parts_.config.memory),
+                                             .page_bytes = parts_.config.memory.page_bytes}),
               .op = state::EtcdWrite::kTxn,
               .is_read_only = is_read_only,
               .needs = {.makes_space = state::only_deletes(*request),

@@ -14,9 +14,6 @@ constexpr uint64_t kDeletedZnodeBytes = 500;
 // Reading so many keys takes as long as one small write.
 constexpr uint64_t kReadKeysPerWrite = 32;
 
-// The checkpoint copies each page of the stored tree that it changes into memory.
-constexpr uint64_t kStoredPageBytes = 4'096;
-
 // A row that is stored between two other deleted rows takes so much of a page.
 constexpr uint64_t kStoredRowBytes = 256;
 
@@ -75,7 +72,7 @@ void EtcdSizeCheck::add(std::string_view key, std::string_view range_end, bool i
   ranges_.push_back({std::move(keys), is_deletion, subtree.znodes, returns_values,
                      is_deletion
                          ? deletion_bytes(state_->tree, limits_.memory_bytes, subtree.znodes,
-                                          copied, subtree.znodes * kStoredPageBytes)
+                                          copied, subtree.znodes * limits_.page_bytes)
                          : 0});
   znodes_ += ranges_.back().znodes;
 }
@@ -117,7 +114,7 @@ void EtcdSizeCheck::charge_deletion(const Range& range) {
   const auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
   const uint64_t value = range.returns_values ? state_->tree.data_length(walk_->slot()) : 0;
   memory_bytes_ += deletion_bytes(state_->tree, limits_.memory_bytes, znodes, key.size() + value,
-                                  kStoredPageBytes + znodes * kStoredRowBytes);
+                                  limits_.page_bytes + znodes * kStoredRowBytes);
   last_key_ = key;
   if (holds_all_pages(state_->tree, limits_.memory_bytes)) return;
   // Rows are stored by id, and a key's own directories were created just before it. Keys with
@@ -125,7 +122,7 @@ void EtcdSizeCheck::charge_deletion(const Range& range) {
   const uint64_t last = state_->tree.id(walk_->slot()).value();
   const uint64_t first = last - std::min(last, znodes - 1);
   const uint64_t joined_runs = last_ids_.count(first - 1) + first_ids_.count(last + 1);
-  memory_bytes_ -= std::min(memory_bytes_, joined_runs * kStoredPageBytes);
+  memory_bytes_ -= std::min(memory_bytes_, joined_runs * limits_.page_bytes);
   first_ids_.insert(first);
   last_ids_.insert(last);
 }

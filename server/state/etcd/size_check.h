@@ -38,6 +38,8 @@ struct EtcdKeyLimits {
   uint64_t deleted = kEtcdDeletedKeysMax;
   uint64_t txn = kEtcdTxnKeysMax;
   uint64_t memory_bytes = UINT64_MAX;  // for all deletions together
+  // The checkpoint copies each page of the stored tree that it changes into memory.
+  uint64_t page_bytes = 4'096;
 };
 
 class EtcdSizeCheck {

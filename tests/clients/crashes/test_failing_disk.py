@@ -1,5 +1,5 @@
-"""A write or flush of the log that fails ends the process: what the disk holds is unknown. Nothing
-is acknowledged after it, and what was acknowledged before is there at the next start."""
+"""A write or flush of the log that fails ends the process, unless it only lacks space. Nothing is
+acknowledged after it, and what was acknowledged before is there at the next start."""
 
 import errno
 import re
@@ -8,8 +8,9 @@ import signal
 import unittest
 
 from harness import records
-from harness.awaiting import await_log
+from harness.awaiting import await_log, await_that
 from harness.cases import BASE_CONFIG
+from harness.codes import Err
 from harness.ensemble import Ensemble
 from harness.server import STOP_DEADLINE
 from harness.slow_disk import SlowDiskMember, SlowDiskTopod
@@ -96,6 +97,35 @@ class FailingDiskTest(unittest.TestCase):
                     client.sync()
                     present = set(client.get_children(f'/{name}'))
                 self.assertLessEqual({f'other-{number:06}' for number in range(WRITES)}, present)
+
+
+class NoSpaceTest(unittest.TestCase):
+    """No durable write succeeds, although the file system reports free space, as under a quota."""
+
+    def test_a_write_waits_unacknowledged_and_the_server_restarts(self):
+        server = SlowDiskTopod(config=BASE_CONFIG)
+        self.addCleanup(server.close)
+        server.start()
+        with WireClient(server) as writer, WireClient(server) as other:
+            writer.create('/a', b'old')
+            server.fail(errno.EDQUOT, str(server.data_dir))
+            xid = writer.send(records.set_data('/a', b'new'))
+            await_log(server, 'the reserve is used up')
+            self.assertEqual(other.exchange(records.create('/b')).err, Err.SYSTEM_ERROR)
+            self.assertEqual(other.get_data('/a')[0], b'old')
+            self.assertEqual(select.select([writer.socket], [], [], 0)[0], [])
+            server.recover()
+            self.assertEqual(writer.receive_reply(xid).err, 0)
+            await_that(lambda: other.exchange(records.create('/b')).err == 0, 'writes resume')
+        server.kill()
+        server.fail(errno.ENOSPC, str(server.data_dir))
+        # Here even the fsync fails by which a start makes sure of the log that it has read.
+        server.launch()
+        await_log(server, 'the start waits')
+        server.recover()
+        server.await_start()
+        with WireClient(server) as client:
+            self.assertEqual(client.get_data('/a')[0], b'new')
 
 
 class SlowDiskTest(unittest.TestCase):

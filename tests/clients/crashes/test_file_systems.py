@@ -1,8 +1,9 @@
-"""File systems that differ from ext4: large sectors, FUSE, and a full btrfs.
+"""File systems that differ from ext4: large sectors and FUSE; and full ones of each kind.
 
 Each test mounts its own, so it needs root, the file system in the kernel, and its tools.
 """
 
+import functools
 import os
 import shutil
 import subprocess
@@ -12,9 +13,9 @@ from harness import records
 from harness.awaiting import await_log, await_that
 from harness.cases import BASE_CONFIG
 from harness.codes import Err
-from harness.server import STOP_DEADLINE, Topod
+from harness.server import STOP_DEADLINE, Topod, topod_binary
 from harness.slow_disk import SlowDiskTopod
-from harness.wire import WireClient
+from harness.wire import WireClient, four_letter
 from topoctl.tool import run_tool
 
 IMAGE_MIB = 500
@@ -130,11 +131,10 @@ class FuseTest(OnOwnFileSystem):
                 self.assertGreater(trace.read_text().count('opcode: FSYNC ('), before)
 
 
-class FullBtrfsTest(OnOwnFileSystem):
+class OnFullFileSystem(OnOwnFileSystem):
 
-    def setUp(self):
-        super().setUp()
-        self.mount_image('mkfs.btrfs')
+    def start_on(self, kind):
+        self.mount_image(f'mkfs.{kind}')
         self.server.start()
         self.client = self.enterContext(WireClient(self.server))
         self.client.create('/kept', b'kept')
@@ -164,7 +164,7 @@ class FullBtrfsTest(OnOwnFileSystem):
         for number in range(LARGE_WRITES_MAX):
             if error := self.client.exchange(records.create(f'/{number}', LARGE)).err:
                 self.assertEqual(error, Err.SYSTEM_ERROR)
-                return
+                return number
         self.fail('no write is refused')
 
     def assert_reads_go_on_and_writes_return(self):
@@ -180,33 +180,102 @@ class FullBtrfsTest(OnOwnFileSystem):
     def take_snapshot(self):
         run('btrfs', 'subvolume', 'snapshot', '-r', self.disk, self.disk / 'snapshot')
 
-    def test_files_that_change_in_place_keep_the_reserve_for_sessions(self):
-        self.fill()
-        self.write_until_refused()
-        self.sync()
+    def copy_data(self):
+        """Since coreutils 9, the copy shares the blocks where the file system can."""
+        run('cp', '-a', '--reflink=auto', self.server.data_dir, self.disk / 'copy')
+
+    def await_own_reserve(self):
+        reserve = self.server.data_dir / 'wal' / 'space-reserve'
+
+        def is_own():
+            extents = subprocess.run(['filefrag', '-v', reserve], check=True, capture_output=True,
+                                     text=True).stdout
+            return 'unwritten' in extents and 'shared' not in extents
+
+        await_that(is_own, 'the reserve shares no blocks')
+
+
+class FullDiskTest(OnFullFileSystem):
+    """Gets a test for each row of FULL_DISKS and each way to fill the disk."""
+
+    def assert_serves_a_new_session(self, written):
         with WireClient(self.server) as fresh:
-            self.assertEqual(fresh.get_data('/kept')[0], b'kept')
+            for number in range(written):
+                self.assertEqual(fresh.get_data(f'/{number}')[0], LARGE)
+            self.assertEqual(fresh.exchange(records.delete(f'/{written - 1}')).err, 0)
+
+    def survive(self, kind, share, is_filled_by_others):
+        self.start_on(kind)
+        for name in ('/old-1', '/old-2'):
+            self.client.create(name, LARGE)
+        if share:
+            share(self)
+        self.await_own_reserve()
+        if is_filled_by_others:
+            self.fill()
+        else:
+            run('fallocate', '-l', '120M', self.ballast)
+        written = self.write_until_refused()
+        self.assertEqual(self.client.get_data('/kept')[0], b'kept')
+        self.assert_serves_a_new_session(written)
+
+        self.server.restart(graceful=False)
+        self.client = self.enterContext(WireClient(self.server))
+        self.assertEqual(self.client.exchange(records.delete('/old-1')).err, 0)
+        self.assertEqual(set(self.client.get_children('/')),
+                         {'zookeeper', 'kept', 'old-2', *map(str, range(written - 1))})
         self.assert_reads_go_on_and_writes_return()
+        self.server.stop()
+        run(topod_binary(), '--verify', '--data-dir', self.server.data_dir)
+        self.assertNotIn('fatal', self.server.log_text())
+
+
+FULL_DISKS = {
+    'ext4': ('ext4', None),
+    'ext4_after_a_copy': ('ext4', OnFullFileSystem.copy_data),
+    'xfs': ('xfs', None),
+    'xfs_after_a_copy': ('xfs', OnFullFileSystem.copy_data),
+    'btrfs': ('btrfs', None),
+    'btrfs_after_a_copy': ('btrfs', OnFullFileSystem.copy_data),
+    'btrfs_after_a_snapshot': ('btrfs', OnFullFileSystem.take_snapshot),
+}
+for disk_name, row in FULL_DISKS.items():
+    for filler in ('others', 'clients'):
+        setattr(FullDiskTest, f'test_{disk_name}_filled_by_{filler}',
+                functools.partialmethod(FullDiskTest.survive, *row, filler == 'others'))
+
+
+class FullXfsTest(OnFullFileSystem):
+
+    def test_a_copy_without_any_reserve_starts_and_serves_once_there_is_space(self):
+        self.start_on('xfs')
+        self.server.kill()
+        self.copy_data()
+        self.server.data_dir = self.disk / 'copy'
+        self.fill()
+        self.server.launch()
+        await_log(self.server, 'waiting for disk space')
+        self.server.await_start()
+        self.assertEqual(four_letter(self.server, 'ruok'), 'imok')
+        self.ballast.unlink()
+        await_log(self.server, 'disk space is available again')
+        with WireClient(self.server) as client:
+            self.assertEqual(client.get_data('/kept')[0], b'kept')
+            client.set_data('/kept', b'again')
+
+
+class FullBtrfsTest(OnFullFileSystem):
+
+    def setUp(self):
+        super().setUp()
+        self.start_on('btrfs')
 
     def test_a_server_starts_there(self):
         self.server.stop()
         self.fill()
-        self.server.launch()
-        await_that(lambda: self.server.port_file.exists() or not self.server.is_alive()
-                   or WAITS in self.server.log_text(), 'the server starts, ends or waits')
-        if WAITS in self.server.log_text():
-            self.skipTest('this kernel needs free space for every write to a mapped page')
-        self.server.await_start()
+        self.server.start()
         with WireClient(self.server) as client:
             self.assertEqual(client.get_data('/kept')[0], b'kept')
-
-    def test_filled_by_others_after_a_snapshot(self):
-        self.take_snapshot()
-        # A write that is under way must still fit, or the process would end.
-        run('fallocate', '-l', str(shutil.disk_usage(self.disk).free - 4 * 2**20), self.ballast)
-        await_log(self.server, 'the reserve is used up')
-        self.write_until_refused()
-        self.assert_reads_go_on_and_writes_return()
 
     def test_filled_by_clients_after_a_snapshot(self):
         run('fallocate', '-l', '120M', self.ballast)

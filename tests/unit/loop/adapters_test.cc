@@ -394,7 +394,7 @@ TEST_F(TreeAdapterTest, WithoutSpaceToReplaceATreeThatCannotBeWrittenWritesAreRe
 }
 
 TEST_F(TreeAdapterTest, AReplacementForWhichThereIsNoSpaceLeavesNothingBehind) {
-  disk_.full = true;
+  disk_.unsyncable_dir = config_.data_dir + "/tree.1.new.new";
   const auto replaced = recovery::replace_damaged_tree(
       config_.data_dir, 1, {.map_bytes = config_.map_bytes, .files = &disk_},
       recovery::whole_checkpoint(state::State::initial()), {});

@@ -416,7 +416,7 @@ class CountedMemory : public Flood {
   }
   template <class Add>
   void expect_count_near_allocator(int items, const Add& add) {
-    const auto counted_bytes = [&] { return count_memory(replica_, {}, 0, 0).total(); };
+    const auto counted_bytes = [&] { return count_memory(replica_, {}, {}, 0).total(); };
     const auto add_some = [&](int from, int to) {
       for (int i = from; i < to; ++i) {
         add(i);

@@ -11,7 +11,6 @@ constexpr auto kShort = zab::DiskSpace::kReserve;
 // A tree of 400 MB, whose reserve is 8 MiB.
 storage::StoreSpace with_room(size_t room_mib, bool is_full, size_t expected_mib = 0) {
   return {.is_full = is_full,
-          .prepared_bytes = std::min<size_t>(room_mib, 64) * kMiB,
           .room_bytes = room_mib * kMiB,
           .expected_bytes = expected_mib * kMiB,
           .pages = {.data = 0, .leaf = 100'000, .branch = 100},
@@ -36,10 +35,6 @@ TEST(SpaceBudget, DecidesEachCase) {
        with_room(100, false, 20),
        {.outstanding_requests = 10, .outstanding_bytes = 40 * kMiB, .is_committing = true},
        {.has_room = false}},
-      {"gathered changes that outgrow the file",
-       with_room(1000, false),
-       {.entries = 10, .bytes = 40 * kMiB},
-       {.outgrows_file = true}},
       {"a full disk with room in the file", with_room(20, true), {}, {.is_full = true}},
       {"requests wait until clients are told",
        with_room(15, true),

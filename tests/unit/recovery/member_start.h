@@ -148,6 +148,11 @@ class MemberStart : public ::testing::Test {
     file.put(byte);
     ASSERT_TRUE(file.flush());
   }
+  // The two meta pages stay intact.
+  static void flip_each_page(const std::string& tree) {
+    const auto bytes = static_cast<std::streamoff>(std::filesystem::file_size(tree));
+    for (std::streamoff page = 2; page * 4'096 < bytes; ++page) flip(tree, page * 4'096 + 20);
+  }
 
   storage::TemporaryFolder folder_;
   system::SystemEntropy entropy_;

@@ -99,7 +99,7 @@ TEST_F(MemberStart, WhoWasLeftAloneKeepsItsDamagedTreeThoughItsFileNamesOthers) 
            founding_alone(data_->identity, EnsembleId(77)).SerializeAsString()}});
   data_.reset();
   const std::string tree = config_.data_dir + "/tree.1/data.mdb";
-  for (std::streamoff page = 2; page < 12; ++page) flip(tree, page * 4'096 + 20);
+  flip_each_page(tree);
   const auto started = try_start();
   ASSERT_FALSE(started.has_value());
   EXPECT_EQ(started.error().kind, Error::kDamaged);
@@ -232,7 +232,7 @@ TEST_F(MemberStart, AfterADamagedLogItIsABlankLearner) {
 TEST_F(MemberStart, AfterADamagedTreeItIsABlankLearner) {
   make_history();
   const std::string tree = config_.data_dir + "/tree.1/data.mdb";
-  for (std::streamoff page = 2; page < 12; ++page) flip(tree, page * 4'096 + 20);
+  flip_each_page(tree);
   start();
   expect_blank_learner();
 }

@@ -25,6 +25,8 @@ class FillableDisk : public FileSystem {
   std::atomic<int> questions = 0;                  // for its free space
   std::atomic<uint64_t> allocated = 0;             // the last size asked for
 
+  std::string unsyncable_dir;
+
   Result<std::unique_ptr<File>> open(const std::string& path, OpenFlags flags) override {
     while (hangs) ::pause();
     auto file = real_.open(path, flags);
@@ -38,7 +40,10 @@ class FillableDisk : public FileSystem {
   Result<std::vector<std::string>> list(const std::string& dir) override { return real_.list(dir); }
   Result<bool> exists(const std::string& path) override { return real_.exists(path); }
   Result<> make_dir(const std::string& dir) override { return real_.make_dir(dir); }
-  Result<> sync_dir(const std::string& dir) override { return real_.sync_dir(dir); }
+  Result<> sync_dir(const std::string& dir) override {
+    if (dir == unsyncable_dir) return io_failure("sync", dir, ENOSPC);
+    return real_.sync_dir(dir);
+  }
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override {
     return real_.lock(path);
   }
@@ -68,7 +73,7 @@ class FillableDisk : public FileSystem {
       disk_.allocated = size;
       return real_->allocate(size, is_written_next);
     }
-    void shrink(uint64_t size) override { real_->shrink(size); }
+    void truncate(uint64_t size) override { real_->truncate(size); }
 
    private:
     FillableDisk& disk_;

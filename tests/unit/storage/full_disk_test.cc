@@ -7,7 +7,9 @@
 #include <filesystem>
 #include <random>
 #include <string>
+#include <vector>
 
+#include "storage/compaction.h"
 #include "storage/store.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/store_fixture.h"
@@ -29,8 +31,9 @@ class FullDiskTest : public StoreTest {
     disk_.full = true;
   }
   void write(const Checkpoint& checkpoint) {
-    ASSERT_TRUE(store_->prepare(checkpoint));
+    ASSERT_TRUE(store_->prepare());
     commit(checkpoint);
+    ASSERT_TRUE(store_->prepare());
   }
   // Until there is little more than the reserve.
   void fill(size_t data_bytes) {
@@ -69,7 +72,7 @@ TEST_F(FullDiskTest, DeletesAreWrittenAndWhatTheyFreeIsUsedAgain) {
   EXPECT_TRUE(store_->space().is_full);
   EXPECT_LE(store_->used_bytes(), disk_.allocated);
   disk_.full = false;
-  ASSERT_TRUE(store_->prepare({}));
+  ASSERT_TRUE(store_->prepare());
   EXPECT_FALSE(store_->space().is_full);
   expect_stored();
 }
@@ -185,12 +188,13 @@ TEST_F(StoreTest, WhatTheDiskHasIsRoomButForWhatTheLogMayTake) {
   options.files = &disk;
   create(options);
   disk.free = size_t{1} << 30;
-  ASSERT_TRUE(store_->prepare({}));
-  EXPECT_EQ(store_->space().room_bytes - store_->space().prepared_bytes,
-            disk.free - 2 * limits::kSegmentBytes);
+  ASSERT_TRUE(store_->prepare());
+  const size_t in_file_bytes = disk.allocated - store_->used_bytes();
+  ASSERT_TRUE(store_->prepare());
+  EXPECT_EQ(store_->space().room_bytes - in_file_bytes, disk.free - 2 * limits::kSegmentBytes);
   disk.free = limits::kSegmentBytes;
-  ASSERT_TRUE(store_->prepare({}));
-  EXPECT_EQ(store_->space().room_bytes, store_->space().prepared_bytes);
+  ASSERT_TRUE(store_->prepare());
+  EXPECT_EQ(store_->space().room_bytes, in_file_bytes);
   EXPECT_GT(store_->space().room_bytes, store_->space().reserve_bytes());
   EXPECT_FALSE(store_->space().is_full);
 }
@@ -201,7 +205,9 @@ TEST_F(StoreTest, ACheckpointThatDoesNotFitOnAFullDiskChangesNothing) {
   options.files = &disk;
   model_.put_node(sample_node(1, "a", "old"), first_);
   create(options);
+  ASSERT_TRUE(store_->prepare());
   disk.full = true;
+  ASSERT_TRUE(store_->prepare());
   Checkpoint checkpoint;
   for (uint64_t id = 1; id <= 10'000; ++id) {
     checkpoint.put_node(sample_node(id, "name", std::string(1'000, 'x')));
@@ -215,62 +221,122 @@ TEST_F(StoreTest, ACheckpointThatDoesNotFitOnAFullDiskChangesNothing) {
   expect_stored();
 }
 
-// The file after a bulk load: two checkpoints of which each might have copied all pages.
-class LongFileTest : public FullDiskTest {
+class FileSizeTest : public FullDiskTest {
  protected:
-  void SetUp() override {
-    Store::Options options = small_store();
-    options.files = &disk_;
-    create(options);
-    write(many());
-    write(many());
-    long_bytes_ = file_bytes();
-    ASSERT_GT(long_bytes_, 3 * store_->used_bytes());
-  }
-  Checkpoint many() {
+  static constexpr size_t kMiB = size_t{1} << 20;
+
+  void SetUp() override { create(options()); }
+  Store::Options options() { return {.map_bytes = size_t{1} << 30, .files = &disk_}; }
+  // Every `stride`-th znode of 1,000 bytes, up to this id.
+  Checkpoint put_up_to(uint64_t last, uint64_t stride = 1) {
     Checkpoint more;
-    for (int count = 0; count < 20'000; ++count) {
-      model_.put_node(sample_node(++last_id_, "name", std::string(100, 'x')), more);
+    for (uint64_t id = 1; id <= last; id += stride) {
+      model_.put_node(sample_node(id, "name", std::string(1'000, static_cast<char>(zxid_))), more);
     }
     return more;
   }
-  void stay_idle() {
-    ASSERT_TRUE(store_->prepare({}));
-    store_->shrink();
+  void load_and_delete_most() {
+    write(put_up_to(30'000));
+    EXPECT_FALSE(is_worth_compacting(*store_));
+    Checkpoint fewer;
+    for (uint64_t id = 101; id <= 30'000; ++id) model_.remove_node(NodeId(id), fewer);
+    write(fewer);
+    ASSERT_TRUE(is_mostly_free(*store_));
   }
-  [[nodiscard]] size_t file_bytes() const {
-    return std::filesystem::file_size(dir_ + "/" + std::string(kTreeFileName));
-  }
-
-  size_t long_bytes_ = 0;
+  [[nodiscard]] std::string file() const { return dir_ + "/" + std::string(kTreeFileName); }
+  [[nodiscard]] size_t file_bytes() const { return std::filesystem::file_size(file()); }
 };
 
-TEST_F(LongFileTest, ShrinksOnceNoCheckpointHasAskedForItAndGrowsAgain) {
-  stay_idle();
-  EXPECT_EQ(file_bytes(), long_bytes_);
-  stay_idle();
-  const size_t needed_bytes = store_->used_bytes() + store_->space().reserve_bytes();
-  EXPECT_GT(file_bytes(), needed_bytes);
-  EXPECT_LT(file_bytes(), needed_bytes + (2 << 20));
-  EXPECT_EQ(store_->space().prepared_bytes, file_bytes() - store_->used_bytes());
-  write(many());
-  EXPECT_GT(file_bytes(), long_bytes_);
+TEST_F(FileSizeTest, FollowsTheUsedPagesWhichUpdatesAtMostDouble) {
+  for (const size_t free_mib : {10'000U, 300U}) {
+    disk_.free = free_mib * kMiB;
+    for (const uint64_t stride : {1U, 3U, 1U, 1U}) {
+      write(put_up_to(30'000, stride));
+      EXPECT_LE(file_bytes(), store_->used_bytes() + 64 * kMiB);
+      EXPECT_GE(file_bytes(), store_->used_bytes() + store_->space().reserve_bytes());
+      EXPECT_FALSE(is_mostly_free(*store_));
+    }
+  }
+}
+
+TEST_F(FileSizeTest, LeavesTheLastFreeSpaceToTheLog) {
+  disk_.free = 40 * kMiB;
+  const size_t before = file_bytes();
+  ASSERT_TRUE(store_->prepare());
+  EXPECT_GT(file_bytes(), before + 16 * kMiB);
+  EXPECT_LE(file_bytes(), before + 30 * kMiB);
+}
+
+TEST_F(FileSizeTest, OfAnEarlierReleaseIsCutAtTheStart) {
+  write(put_up_to(100));
+  store_.reset();
+  std::filesystem::resize_file(file(), 100 * kMiB);
+  reopen(options());
+  ASSERT_TRUE(store_->prepare());
+  EXPECT_LT(file_bytes(), 8 * kMiB);
   expect_stored();
 }
 
-TEST_F(LongFileTest, KeepsWhatTheDiskMightNotGiveAgain) {
-  disk_.free = 200 << 20;
-  stay_idle();
-  stay_idle();
-  EXPECT_EQ(file_bytes(), long_bytes_);
+TEST_F(FileSizeTest, ShrinksByACompactionWhichKeepsTheCheckpoint) {
+  load_and_delete_most();
+  const auto freed = compact(*store_);
+  ASSERT_TRUE(freed) << freed.error().what;
+  EXPECT_GT(*freed, 30 * kMiB);
+  EXPECT_LT(file_bytes(), kMiB);
+  EXPECT_EQ(disk_.list(folder_ / "").value(), std::vector<std::string>{"tree.1"});
+  expect_stored();
+  reopen(options());
+  ASSERT_TRUE(compact(*store_));
+  write(put_up_to(200));
+  expect_stored();
 }
 
-TEST_F(LongFileTest, ThatHasShrunkKnowsOfAFullDiskBeforeItWrites) {
-  stay_idle();
-  stay_idle();
-  disk_.full = true;
-  ASSERT_TRUE(store_->prepare(many()));
+TEST_F(FileSizeTest, StaysWhileASnapshotIsReadOrWhenTheCompactionIsCancelled) {
+  load_and_delete_most();
+  EXPECT_EQ(compact(*store_, [] { return true; }).error().kind, Error::kLocked);
+  {
+    const auto reader = store_->snapshot();
+    EXPECT_EQ(compact(*store_).error().kind, Error::kLocked);
+  }
+  EXPECT_TRUE(is_mostly_free(*store_));
+  EXPECT_EQ(disk_.list(folder_ / "").value(), std::vector<std::string>{"tree.1"});
+  expect_stored();
+}
+
+// After a power failure the old file could return, without the checkpoints in the new one.
+TEST_F(FileSizeTest, NothingIsCommittedUntilTheNameOfTheCompactedFileIsDurable) {
+  load_and_delete_most();
+  disk_.unsyncable_dir = dir_;
+  ASSERT_TRUE(compact(*store_));
+  reopen(options());
   EXPECT_TRUE(store_->space().is_full);
+  EXPECT_TRUE(store_->snapshot());
+  EXPECT_EQ(store_->commit({}, model_.meta(zxid_)).error().kind, Error::kNoSpace);
+  disk_.unsyncable_dir.clear();
+  write(put_up_to(200));
+  EXPECT_FALSE(store_->space().is_full);
+  expect_stored();
+}
+
+TEST_F(FileSizeTest, ACompactionDoesNotReplaceTheTreeOfAnotherServer) {
+  load_and_delete_most();
+  std::filesystem::remove_all(dir_);
+  ASSERT_TRUE(Store::create(dir_, options(), {}, TreeModel().meta(77)));
+  EXPECT_EQ(compact(*store_).error().kind, Error::kMissing);
+  EXPECT_EQ(read_checkpoint(dir_).value().zxid, Zxid(77));
+}
+
+// LMDB does not write the pages that a transaction takes from the end of the file and frees again.
+TEST_F(FileSizeTest, MayEndBeforeFreePagesAfterAPowerFailure) {
+  load_and_delete_most();
+  for (int round = 0; round < 3; ++round) write(put_up_to(100));
+  const size_t used_bytes = store_->used_bytes();
+  store_.reset();
+  std::filesystem::resize_file(file(), used_bytes - 4'096);
+  expect_stored();
+  std::filesystem::resize_file(file(), 16 * 4'096);
+  TreeModel loaded;
+  EXPECT_EQ(load_tree(dir_, loaded).error().kind, Error::kDamaged);
 }
 
 }  // namespace

@@ -1,7 +1,8 @@
 // Power failures within LMDB's own writes. A program that writes checkpoints is run with its
 // system calls recorded; then the record is played up to each of its points, where of the writes
 // that were not synced any subset of sectors may have reached the disk. What is loaded must be the
-// checkpoint before or the one being written, whole.
+// checkpoint before or the one being written, whole. The same must hold after a call that finds no
+// space, both before the retry and within it.
 #include <gtest/gtest.h>
 
 #include <spawn.h>
@@ -19,6 +20,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "proto/limits.h"
@@ -56,10 +58,12 @@ std::vector<Recorded> read_record(const std::string& path) {
 
 // Runs the workload to its end under the recorder.
 void record_workload(const std::string& dir, const std::string& record, uint64_t seed,
-                     int64_t count) {
+                     int64_t count, const std::string& fault = {}, bool compacts = false) {
   std::vector<std::string> arguments{CRASH_WORKLOAD, dir, std::to_string(seed),
                                      std::to_string(count)};
+  if (compacts) arguments.emplace_back("compact");
   std::vector<std::string> environment{"LD_PRELOAD=" LMDB_RECORDER, "LMDB_RECORD=" + record,
+                                       "LMDB_FAULT=" + fault,
                                        "ASAN_OPTIONS=verify_asan_link_order=0"};
   std::vector<char*> argument_pointers;
   for (std::string& argument : arguments) argument_pointers.push_back(argument.data());
@@ -87,6 +91,10 @@ class Disk {
         for (const Recorded* write_call : pending_) {
           write(durable_, write_call->offset, write_call->bytes);
         }
+        pending_.clear();
+        break;
+      case 'f':  // The kernel forgets what it could not write: here, every second sector.
+        durable_ = after_crash([is_written = false]() mutable { return is_written = !is_written; });
         pending_.clear();
         break;
       default: break;
@@ -123,6 +131,30 @@ class LmdbCrashTest : public ::testing::Test {
   // What the store may hold, by zxid.
   std::map<int64_t, TreeModel> expected_;
 
+  void expect_history(uint64_t seed, int64_t checkpoints) {
+    CrashHistory history(seed);
+    expected_[0] = history.model;
+    while (history.zxid < checkpoints) {
+      (void)history.next();
+      expected_[history.zxid] = history.model;
+    }
+  }
+  // Runs the workload in a new directory. Returns nothing if it ends before the fault.
+  std::vector<Recorded> record_fault(uint64_t seed, int64_t checkpoints, const std::string& fault,
+                                     bool compacts = false) {
+    for (const char* name : {"tree.1", "tree.1.new", "tree.1.new.new", "record"}) {
+      std::filesystem::remove_all(folder_ / name);
+    }
+    record_workload(folder_ / "tree.1", folder_ / "record", seed, checkpoints, fault, compacts);
+    std::vector<Recorded> record = read_record(folder_ / "record");
+    if (HasFailure() || std::ranges::count(record, 'x', &Recorded::kind) == 0) return {};
+    TreeModel loaded;
+    const auto result = load_tree(folder_ / "tree.1", loaded);
+    EXPECT_TRUE(result && loaded.equals(expected_.at(checkpoints)))
+        << (result ? "other rows" : result.error().what);
+    return record;
+  }
+
   void expect_previous_or_next(const std::string& image, int64_t previous, bool step) {
     const std::string dir = folder_ / "crashed";
     std::filesystem::create_directories(dir);
@@ -134,7 +166,8 @@ class LmdbCrashTest : public ::testing::Test {
     const auto result = load_tree(dir, loaded);
     ASSERT_TRUE(result) << result.error().what;
     const int64_t zxid = result->meta.zxid.value();
-    EXPECT_TRUE(zxid == previous || zxid == previous + 1) << zxid << " after " << previous;
+    EXPECT_TRUE(zxid >= previous && zxid <= previous + most_ahead_)
+        << zxid << " after " << previous;
     ASSERT_TRUE(loaded.equals(expected_.at(zxid)));
     seen_next_ += zxid == previous + 1 ? 1 : 0;
     if (step) expect_usable(dir, loaded);
@@ -162,6 +195,7 @@ class LmdbCrashTest : public ::testing::Test {
 
   TemporaryFolder folder_;
   uint64_t seen_next_ = 0;
+  int64_t most_ahead_ = 1;
 };
 
 TEST_F(LmdbCrashTest, AfterEveryCallTheStoreHoldsThePreviousOrTheNextCheckpoint) {
@@ -173,13 +207,7 @@ TEST_F(LmdbCrashTest, AfterEveryCallTheStoreHoldsThePreviousOrTheNextCheckpoint)
   record_workload(folder_ / "tree.1", folder_ / "record", seed, checkpoints);
   if (HasFatalFailure()) return;
   const std::vector<Recorded> record = read_record(folder_ / "record");
-  CrashHistory history(seed);
-  expected_[0] = history.model;
-  while (history.zxid < checkpoints) {
-    (void)history.next();
-    expected_[history.zxid] = history.model;
-  }
-  expected_[checkpoints + 1] = history.model;  // never reached
+  expect_history(seed, checkpoints);
 
   std::mt19937_64 random(seed);
   Disk disk;
@@ -205,6 +233,61 @@ TEST_F(LmdbCrashTest, AfterEveryCallTheStoreHoldsThePreviousOrTheNextCheckpoint)
   // Between a commit's last call and its return the new checkpoint is already there.
   EXPECT_GE(seen_next_, static_cast<uint64_t>(checkpoints));
   EXPECT_GT(points, static_cast<uint64_t>(checkpoints) * 4);
+}
+
+// The parameter is the kind of the fault and the number of calls that it lasts.
+class LmdbFullDiskTest : public LmdbCrashTest,
+                         public ::testing::WithParamInterface<std::pair<char, int>> {
+ protected:
+  [[nodiscard]] static std::string fault_at(int call) {
+    return GetParam().first + (" " + std::to_string(call)) + " " +
+           std::to_string(GetParam().second);
+  }
+};
+
+TEST_P(LmdbFullDiskTest, InAnyCallOfACheckpointLosesNothingWithARetryOrAPowerFailure) {
+  constexpr uint64_t kSeed = 11;
+  const int64_t checkpoints = std::getenv("FULL") != nullptr ? 12 : 4;
+  most_ahead_ = checkpoints;  // A refused checkpoint is merged with later ones.
+  expect_history(kSeed, checkpoints);
+  std::mt19937_64 random(kSeed);
+  int call = 1;
+  for (; !HasFailure(); ++call) {
+    SCOPED_TRACE("fault " + fault_at(call));
+    const std::vector<Recorded> record = record_fault(kSeed, checkpoints, fault_at(call));
+    if (record.empty()) break;
+    Disk disk;
+    int64_t durable = 0;
+    bool is_struck = false;
+    for (const Recorded& step : record) {
+      disk.apply(step);
+      if (step.kind == 'm') durable = static_cast<int64_t>(step.offset);
+      is_struck |= step.kind == 'x';
+      if (!is_struck) continue;
+      expect_previous_or_next(disk.after_crash([&] { return random() % 2 == 0; }), durable, false);
+      if (step.kind == 'm') break;
+    }
+  }
+  EXPECT_GT(call, 4 * checkpoints);
+}
+
+TEST_P(LmdbFullDiskTest, InAnyCallOfACompactionLosesNothing) {
+  expect_history(11, 12);
+  int call = 1;
+  while (!record_fault(11, 12, fault_at(call), true).empty() && !HasFailure()) ++call;
+  EXPECT_GT(call, 6) << "fault " << fault_at(call);
+}
+
+INSTANTIATE_TEST_SUITE_P(Faults, LmdbFullDiskTest,
+                         ::testing::Values(std::pair('n', 1), std::pair('q', 3), std::pair('h', 1),
+                                           std::pair('h', 3), std::pair('l', 1),
+                                           std::pair('l', 2)));
+
+TEST_F(LmdbCrashTest, AKillInAnyCallOfACompactionLosesNothing) {
+  expect_history(11, 12);
+  int call = 1;
+  while (!record_fault(11, 12, "k " + std::to_string(call) + " 1", true).empty()) ++call;
+  EXPECT_GT(call, 6);
 }
 
 // Were the record of syncs ignored, the test above must notice: it is not blind.

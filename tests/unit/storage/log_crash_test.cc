@@ -123,7 +123,6 @@ void fail_everywhere(uint64_t seed, int code) {
     const auto disk = fresh_disk(seed * 7 + call);
     LogWorkload workload(seed);
     disk->fail_call(call, code);
-    // An error ends the use of the log unless it is a full disk while preparing.
     if (workload.open(*disk)) workload.run(kSteps);
     SCOPED_TRACE("seed " + std::to_string(seed) + ", call " + std::to_string(call));
     disk->restart();
@@ -139,11 +138,66 @@ TEST(LogCrash, AnInputOutputErrorInAnyCallLosesNothingAcknowledged) {
   }
 }
 
-TEST(LogCrash, AFullDiskInAnyCallLosesNothingAcknowledged) {
+// A failed write or sync leaves any subset of its sectors on the disk, which includes a short
+// write.
+TEST(LogCrash, AFullDiskInAnyCallFollowedByAPowerLossLosesNothingAcknowledged) {
   for (int seed = 1; seed <= scaled(8, 400); ++seed) {
-    fail_everywhere(static_cast<uint64_t>(seed), ENOSPC);
+    fail_everywhere(static_cast<uint64_t>(seed), seed % 2 == 0 ? ENOSPC : EDQUOT);
     if (HasFailure()) return;
   }
+}
+
+TEST(LogCrash, AFullDiskInAnyCallIsOvercomeByARetry) {
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(scaled(8, 400)); ++seed) {
+    const uint64_t calls = calls_of_workload(seed);
+    for (uint64_t call = 1; call <= calls; ++call) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", call " + std::to_string(call));
+      const auto disk = fresh_disk(seed * 7 + call);
+      LogWorkload workload(seed);
+      workload.retry_without_space();
+      ASSERT_TRUE(workload.open(*disk));
+      disk->fail_call(disk->calls() + call, seed % 2 == 0 ? ENOSPC : EDQUOT);
+      ASSERT_TRUE(workload.run(kSteps)) << disk->last_call();
+      disk->restart();
+      recover_and_go_on(*disk, workload);
+      if (HasFailure()) return;
+    }
+  }
+}
+
+// The start finds a torn tail or an unfinished snapshot, and cannot write a single block.
+TEST(LogCrash, ALogOpensOnAFullCopyOnWriteDiskAndGoesOnOnceThereIsSpace) {
+  uint64_t starts_with_waiting_writes = 0;
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(scaled(4, 200)); ++seed) {
+    const uint64_t calls = calls_of_workload(seed);
+    for (uint64_t call = 1; call < calls / 2; ++call) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", call " + std::to_string(call));
+      const auto disk = fresh_disk(seed * 11 + call);
+      LogWorkload workload(seed);
+      ASSERT_TRUE(workload.open(*disk));
+      disk->crash_at_call(disk->calls() + call, CallPhase::kDuring);
+      workload.run(kSteps);
+      workload.close();
+      disk->restart();
+      disk->set_copies_on_write(true);
+      disk->set_capacity(UINT64_MAX - disk->free_bytes("/").value());
+      // Only a snapshot that is given up at the very end of the prepared space needs a new segment.
+      if (workload.open(*disk) && workload.log().has_waiting_writes()) {
+        ++starts_with_waiting_writes;
+        EXPECT_EQ(workload.log().flush().error().kind, Error::kNoSpace);
+        disk->set_capacity(UINT64_MAX);
+        workload.retry_without_space();
+        if (call % 2 == 0) {
+          ASSERT_TRUE(workload.run(10));
+        }
+      }
+      disk->set_capacity(UINT64_MAX);
+      disk->restart();
+      recover_and_go_on(*disk, workload);
+      if (HasFailure()) return;
+    }
+  }
+  EXPECT_GT(starts_with_waiting_writes, 10U);
 }
 
 }  // namespace

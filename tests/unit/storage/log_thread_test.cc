@@ -251,6 +251,40 @@ TEST_F(LogThreadTest, ADeletedSpareIsFatalOnlyWhenItsSpaceIsNeeded) {
   EXPECT_TRUE(reports_.wait_fatal());
 }
 
+TEST_F(LogThreadTest, AWriteThatFindsNoSpaceIsNotAcknowledgedUntilItIsWrittenAgain) {
+  start({.retry_space_after = 1ms}, 64 << 10);
+  ASSERT_TRUE(reports_.wait_durable(submit(1)));
+  disk_.set_copies_on_write(true);
+  disk_.set_capacity(0);
+  const uint64_t last = submit(1, 10'000);
+  while (thread_->room_bytes() > 0) std::this_thread::yield();
+  EXPECT_EQ(reports_.durable().size(), 1U);
+  disk_.set_capacity(UINT64_MAX);
+  ASSERT_TRUE(reports_.wait_durable(last));
+  ASSERT_TRUE(reports_.wait_no_space(false));
+  thread_.reset();
+  disk_.restart();
+  EXPECT_EQ(open_log()->recovered().transactions, 2U);
+}
+
+TEST_F(LogThreadTest, AWriteThatFindsNoSpaceGetsTheReserveWhichReturnsWithFreeSpace) {
+  constexpr size_t kSegmentBytes = 64 << 10;
+  constexpr size_t kReserveBytes = 32 << 10;
+  disk_.set_capacity(1 << 20);
+  start({.retry_space_after = 1ms, .reserve_bytes = kReserveBytes}, kSegmentBytes);
+  while (thread_->room_bytes() < 2 * kSegmentBytes) std::this_thread::yield();
+  disk_.set_copies_on_write(true);
+  disk_.set_capacity(2 * kSegmentBytes + kReserveBytes);
+  ASSERT_TRUE(reports_.wait_durable(submit(1, 10'000)));
+  ASSERT_TRUE(reports_.wait_no_space(true));
+  EXPECT_TRUE(thread_->lacks_reserve());
+  ASSERT_TRUE(reports_.wait_durable(submit(1)));
+  disk_.set_capacity(UINT64_MAX);
+  ASSERT_TRUE(reports_.wait_no_space(false));
+  EXPECT_FALSE(thread_->lacks_reserve());
+  EXPECT_EQ(disk_.contents(kTestDir + "/space-reserve").size(), kReserveBytes);
+}
+
 TEST_F(LogThreadTest, AFullDiskMakesWritesWaitAndFreeSpaceLetsThemGoOn) {
   disk_.set_capacity(64 << 10);
   start({.retry_space_after = 1ms, .max_batch_bytes = 8'000}, 64 << 10);

@@ -131,16 +131,26 @@ void LogWorkload::check_recovered(const LogState& found) {
   in_flight_.reset();
 }
 
-void LogWorkload::run(int steps) {
+bool LogWorkload::run(int steps) {
   for (int i = 0; i < steps; ++i) {
-    if (!step()) return;
+    if (!step()) return false;
   }
+  return true;
+}
+
+bool LogWorkload::goes_on(const Result<LogPosition>& written) {
+  if (written || !retries_ || written.error().kind != Error::kNoSpace) return written.has_value();
+  return log_->flush().has_value();
 }
 
 bool LogWorkload::step() {
   switch (random_() % 8) {
-    case 0: return log_->seal().has_value();
-    case 1: take_checkpoint(); return log_->trim(*checkpoint_).has_value();
+    case 0: return goes_on(log_->seal());
+    case 1: {
+      take_checkpoint();
+      const auto trimmed = log_->trim(*checkpoint_);
+      return trimmed || (retries_ && trimmed.error().kind == Error::kNoSpace);
+    }
     case 2:
     case 3: {
       const auto ready = log_->prepare_spare(size_t{8'192} << (random_() % 3));
@@ -240,12 +250,13 @@ bool LogWorkload::write(const std::vector<LogRecord>& records, LogState after) {
   }
   while (!log_->has_room(batch.bytes().size())) {
     const auto ready = log_->prepare_spare(16'384);
+    if (!ready && retries_ && ready.error().kind == Error::kNoSpace) continue;
     if (!ready) return ready.error().kind == Error::kNoSpace;  // it waits; this workload drops it
   }
   in_flight_ = after;
   const uint64_t segment = log_->end().segment;
   const std::string_view piece = batch.bytes();
-  if (!log_->append({&piece, 1})) return false;
+  if (!goes_on(log_->append({&piece, 1}))) return false;
   acknowledged_ = std::move(after);
   in_flight_.reset();
   ++batches_;

@@ -49,7 +49,10 @@ class LogWorkload {
   // One random action. False if the disk failed.
   bool step();
   // Until the disk fails, at most so many.
-  void run(int steps);
+  // True if it made all of them.
+  bool run(int steps);
+  // A write that finds no space is then repeated. Otherwise it ends the run, like any other error.
+  void retry_without_space() { retries_ = true; }
   void close() { log_.reset(); }
 
   [[nodiscard]] Log& log() { return *log_; }
@@ -67,6 +70,7 @@ class LogWorkload {
   void add_truncation(std::vector<LogRecord>& records);
   void add_synchronisation(std::vector<LogRecord>& records);
   void take_checkpoint();
+  bool goes_on(const Result<LogPosition>& written);
   void check_recovered(const LogState& found);
 
   std::mt19937_64 random_;
@@ -77,6 +81,7 @@ class LogWorkload {
   // The checkpoint: transactions up to it need not be found again.
   std::optional<LogPosition> checkpoint_;
   Zxid checkpoint_zxid_;
+  bool retries_ = false;
   uint64_t batches_ = 0;
   uint64_t segments_entered_ = 0;
 };

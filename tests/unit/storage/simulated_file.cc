@@ -44,6 +44,11 @@ class SimulatedFile final : public File {
           disk_.used_bytes() + end - node_->bytes.size() > disk_.capacity_) {
         return ENOSPC;
       }
+      if (disk_.copies_on_write_ && disk_.used_bytes() + bytes.size() > disk_.capacity_) {
+        disk_.write_bytes(*node_, offset, bytes.data(), bytes.size(), false);
+        disk_.resolve_sectors(*node_);
+        return ENOSPC;
+      }
       disk_.write_bytes(*node_, offset, bytes.data(), bytes.size(),
                         flags_.durable && !disk_.is_struck());
       return 0;
@@ -74,6 +79,14 @@ class SimulatedFile final : public File {
       return 0;
     };
     return disk_.call("allocate", path_, act, [] {});
+  }
+
+  void truncate(uint64_t size) override {
+    const std::lock_guard lock(disk_.mutex_);
+    if (dead()) return;
+    node_->bytes.resize(size, '\0');
+    node_->unsynced.erase(node_->unsynced.lower_bound((size + 511) / 512), node_->unsynced.end());
+    node_->durable_size = std::min(node_->durable_size, size);
   }
 
   [[nodiscard]] size_t block_bytes() const override { return disk_.block_bytes_; }
@@ -124,7 +137,9 @@ SimulatedFileSystem::Fate SimulatedFileSystem::begin_call(const char* operation,
   last_operation_ = operation;
   last_path_ = path;
   if (!is_struck()) return {};
-  if (!plan_->crash) return {plan_->code, plan_->code == EIO, false};
+  const std::string_view name = operation;
+  const bool writes = name == "write" || name == "sync";
+  if (!plan_->crash) return {plan_->code, plan_->code == EIO || writes, false};
   crashed_ = true;
   return {EIO, *plan_->crash == CallPhase::kDuring, *plan_->crash == CallPhase::kAfter};
 }
@@ -385,6 +400,11 @@ void SimulatedFileSystem::clear_faults() {
 bool SimulatedFileSystem::crashed() const {
   const std::lock_guard lock(mutex_);
   return crashed_;
+}
+
+void SimulatedFileSystem::set_copies_on_write(bool copies) {
+  const std::lock_guard lock(mutex_);
+  copies_on_write_ = copies;
 }
 
 void SimulatedFileSystem::set_capacity(uint64_t bytes) {

@@ -65,6 +65,8 @@ class SimulatedFileSystem final : public FileSystem {
 
   // Files may grow to this sum; beyond it ENOSPC.
   void set_capacity(uint64_t bytes);
+  // Every write then needs free space. One that finds none leaves any part of it on the medium.
+  void set_copies_on_write(bool copies);
   // What File::block_bytes says from now on. Not while other threads use the disk.
   void set_block_bytes(size_t bytes) { block_bytes_ = bytes; }
 
@@ -144,6 +146,7 @@ class SimulatedFileSystem final : public FileSystem {
   bool crashed_ = false;
   uint64_t life_ = 1;  // counts restarts; handles of an earlier one are dead
   uint64_t capacity_ = UINT64_MAX;
+  bool copies_on_write_ = false;
   size_t block_bytes_ = kDirectAlignBytes;
 };
 

@@ -157,40 +157,12 @@ TEST_F(StoreTest, RandomChangesOverManyCheckpointsEqualTheModel) {
   expect_stored();
 }
 
-// A full disk would else be met within a transaction, which ends the process.
-TEST_F(StoreTest, NoCheckpointTakesMoreOfTheDiskThanWasAllocatedBefore) {
-  FillableDisk disk;
-  Store::Options options = small_store();
-  options.files = &disk;
-  create(options);
-  const auto pinned = store_->snapshot();  // no page is used again
-  ASSERT_TRUE(pinned);
-  std::mt19937_64 random(7);
-  uint64_t last_id = 0;
-  for (const size_t data_bytes : {0U, 100U, 1'300U, 1'800U, 2'100U, 50'000U}) {
-    for (const size_t changes : {2'000U, 1U, 30U, 700U}) {
-      Checkpoint checkpoint;
-      for (size_t i = 0; i < changes * 100 / (100 + data_bytes / 100); ++i) {
-        const bool is_new = last_id == 0 || changes == 2'000;
-        const uint64_t id = is_new ? ++last_id : 1 + random() % last_id;
-        checkpoint.put_node(
-            sample_node(id, "name", std::string(data_bytes + random() % (data_bytes + 1), 'd')));
-      }
-      commit(checkpoint);
-      EXPECT_LE(store_->used_bytes(), disk.allocated) << data_bytes << " " << changes;
-    }
-  }
-}
-
 TEST_F(StoreTest, ANewTreeOfManySmallZnodesIsASmallFile) {
-  FillableDisk disk;
-  Store::Options options = small_store();
-  options.files = &disk;
   for (uint64_t id = 1; id <= 20'000; ++id) {
     first_.put_node(sample_node(id, "name", std::string(100, 'd')));
   }
-  create(options);
-  EXPECT_LE(disk.allocated, 4 * store_->used_bytes());
+  create();
+  EXPECT_EQ(std::filesystem::file_size(dir_ + "/data.mdb"), store_->used_bytes());
 }
 
 TEST_F(StoreTest, AFullMapIsDoubledAndTheCheckpointIsWritten) {

@@ -61,6 +61,7 @@ class StoreThreadTest : public ::testing::Test {
     for (uint64_t id = 1; id <= 100; ++id) model_.put_node(sample_node(id, "n", "first"), first);
     auto store = Store::create(dir_, store_options, first, model_.meta(0));
     ASSERT_TRUE(store) << store.error().what;
+    ASSERT_TRUE(store->prepare());
     run(std::move(*store), options);
   }
   void run(Store store, const StoreThreadOptions& options) {
@@ -71,6 +72,9 @@ class StoreThreadTest : public ::testing::Test {
     callbacks.on_fatal = [this](const Error& error) { heard_.add("fatal " + error.what); };
     callbacks.on_no_space = [this](bool no_space) {
       heard_.add(no_space ? "no space" : "space again");
+    };
+    callbacks.on_compaction = [this](const Result<size_t>& freed) {
+      heard_.add(freed ? "compacted" : freed.error().what);
     };
     thread_ = std::make_unique<StoreThread>(std::move(store), options, std::move(callbacks));
   }
@@ -151,6 +155,7 @@ TEST_F(StoreThreadTest, ACheckpointForWhichThereIsNoSpaceIsWrittenWithWhatIsDele
   FillableDisk disk;
   Store::Options store_options = small_store();
   store_options.files = &disk;
+  store_options.extend_bytes = size_t{1} << 20;
   start({}, store_options);
   disk.full = true;
   submit_large(1);
@@ -197,6 +202,7 @@ TEST_F(StoreThreadTest, OnAFullDiskDeletesHereAndThereMakeSpace) {
   Store::Options store_options = small_store();
   store_options.files = &disk;
   store_options.extend_bytes = size_t{16} << 20;
+  disk.free = size_t{100} << 20;
   start({.look_for_space_after = std::chrono::milliseconds(1)}, store_options);
   disk.full = true;
   int64_t zxid = 0;
@@ -222,6 +228,23 @@ TEST_F(StoreThreadTest, OnAFullDiskDeletesHereAndThereMakeSpace) {
   }
   EXPECT_TRUE(await_that([&] { return used_bytes() < before * 6 / 10; }));
   expect_stored(zxid);
+}
+
+TEST_F(StoreThreadTest, ATreeThatIsMostlyFreePagesIsCompactedOnceItIsQuiet) {
+  start({.scrub_slice = std::chrono::milliseconds(1)});
+  Checkpoint more;
+  Checkpoint fewer;
+  for (uint64_t id = 200; id < 220; ++id) {
+    model_.put_node(sample_node(id, "n", std::string(1'000'000, 'x')), more);
+    model_.remove_node(NodeId(id), fewer);
+  }
+  thread_->submit(std::move(more), model_.meta(1));
+  ASSERT_TRUE(thread_->drain());
+  thread_->submit(std::move(fewer), model_.meta(2));
+  ASSERT_TRUE(heard_.wait_for("compacted"));
+  EXPECT_LT(thread_->store().used_bytes(), size_t{1} << 20);
+  submit(3);
+  expect_stored(3);
 }
 
 TEST_F(StoreThreadTest, StoppingDoesNotWaitForSpaceAndLeavesThePreviousCheckpoint) {
@@ -373,18 +396,6 @@ TEST(Scrubber, SpreadsTheRowsOverThePeriod) {
   ASSERT_TRUE(store);
   EXPECT_EQ(Scrubber(*store).rows_in(1.0 / 86'400), 1U);
   EXPECT_EQ(Scrubber(*store).rows_in(0.01), 11U);
-}
-
-TEST_F(StoreThreadTest, TheFileShrinksAfterALargeCheckpoint) {
-  FillableDisk disk;
-  Store::Options options = small_store();
-  options.files = &disk;
-  start({.scrub_slice = std::chrono::milliseconds(1)}, options);
-  submit_large(1);
-  ASSERT_TRUE(heard_.wait_for("checkpoint 1"));
-  const std::string file = dir_ + "/" + std::string(kTreeFileName);
-  EXPECT_TRUE(await_that([&] { return std::filesystem::file_size(file) < disk.allocated; }));
-  expect_stored(1);
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "server/recovery/stopped_tree.h"
 #include "storage/archive_format.h"
 #include "storage/backup.h"
+#include "storage/compaction.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
 #include "storage/store.h"
@@ -254,10 +255,11 @@ Result<void> remove_unfinished(const std::string& folder) {
   std::error_code error;
   if (!fs::exists(folder, error)) return {};
   bool is_ours = fs::is_directory(folder, error);
-  const std::string draft = kTree + std::string(storage::kUnfinishedSuffix);  // of a stopped server
+  const std::string draft = kTree + std::string(storage::kUnfinishedSuffix);
   for (const auto& entry : fs::directory_iterator(folder, error)) {
     const std::string name = entry.path().filename();
-    is_ours = is_ours && (name == kTree || name == draft || name.starts_with(kBackupManifest));
+    is_ours =
+        is_ours && (name == kTree || name.starts_with(draft) || name.starts_with(kBackupManifest));
   }
   if (!is_ours || error) {
     return failure(ExitCode::kConflict,
@@ -279,6 +281,16 @@ topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, 
   return files.sync_dir(storage::parent_of(file));
 }
 
+// A backup needs neither the free pages of the server's file nor the deleted values in them.
+topod::Result<> compact_tree(const std::string& tree_dir) {
+  auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
+  // Without room for the second copy, a large backup is better than none.
+  const auto freed = storage::compact(store);
+  if (!freed && freed.error().kind != Error::kNoSpace) return tl::unexpected(freed.error());
+  return storage::posix_file_system().remove(tree_dir + "/" +
+                                             std::string(storage::lmdb::kLockFileName));
+}
+
 // Writes a tree into the directory that it is given, and verifies it.
 using TreeMaker = std::function<topod::Result<DatedTree>(const std::string& tree_dir)>;
 
@@ -291,7 +303,10 @@ Result<Manifest> assemble_backup(const BackupTarget& target, const TreeMaker& ma
   TRY(remove_unfinished(unfinished));
   storage::FileSystem& files = storage::posix_file_system();
   TRY(storage::make_dirs(files, unfinished));
-  const auto made = make_tree(tree_of(unfinished));
+  auto made = make_tree(tree_of(unfinished));
+  if (made && !target.is_file) {
+    made = compact_tree(tree_of(unfinished)).map([&] { return *made; });
+  }
   if (!made) {
     // A disk that hangs would hold us, too; the next backup of this name removes what is there.
     if (made.error().kind != Error::kHangs) fs::remove_all(unfinished, error);

@@ -113,6 +113,7 @@ enum class Cause : uint8_t {
   kDiskLowGrave,
   kDiskLow,
   kDiskLowInodes,
+  kDiskQuarantine,
 
   // Leaders and peer connections
   kMembersChanged,

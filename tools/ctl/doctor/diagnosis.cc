@@ -404,6 +404,7 @@ class Diagnosis : doctor::Findings {
       judge_disk(report, "data");
       judge_disk(report, "log");
       judge_inodes(report);
+      judge_quarantine(report);
     }
     judge_memory(report);
     judge_load(report);
@@ -500,12 +501,26 @@ class Diagnosis : doctor::Findings {
     add(Cause::kDiskLowInodes, report, {{"freeInodes", free}});
   }
 
+  void judge_quarantine(const MemberReport& report) {
+    const int64_t bytes = report.number("quarantined_bytes").value_or(0);
+    if (bytes <= 0) return;
+    std::string place = data_dir_of(report);
+    const auto log_dir = report.conf.find("dataLogDir");
+    if (log_dir != report.conf.end() && !log_dir->second.starts_with(place)) {
+      place += " and " + log_dir->second;
+    }
+    add(Cause::kDiskQuarantine, report, {{"dataDir", place}, {"quarantinedBytes", bytes}});
+  }
+
+  static std::string data_dir_of(const MemberReport& report) {
+    const auto dir = report.conf.find("dataDir");
+    return dir == report.conf.end() ? "its data directory" : dir->second;
+  }
+
   void judge_load(const MemberReport& report) {
     const int64_t drops = report.number("dropped_commits_count").value_or(0);
     if (drops > 0) {
-      const auto dir = report.conf.find("dataDir");
-      add(Cause::kDivergedLost, report,
-          {{"dataDir", dir == report.conf.end() ? "its data directory" : dir->second}});
+      add(Cause::kDivergedLost, report, {{"dataDir", data_dir_of(report)}});
     } else if (report.number("digest_mismatches_count").value_or(0) > 0) {
       add(Cause::kDiverged, report);
     }

@@ -493,6 +493,10 @@ constexpr CauseRow kRows[] = {
      "the server's disk has only {freeInodes} free inodes",
      "check with `df -i`, and delete small files of other programs; `du --inodes` finds them",
      CauseSet(kHistoryShort, kHistoryFailed)},
+    {kDiskQuarantine, own_id("disk.quarantine"), kNote,
+     "old damaged-N directories in {dataDir} take {quarantinedBytes}",
+     "move them to another disk, or remove them once no data is missing; the server does not "
+     "use them"},
 
     // Leaders and peer connections
     {kMembersChanged, own_id("members.changed"), kNote, "the membership changed to {members}", "",

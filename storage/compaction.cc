@@ -1,0 +1,77 @@
+#include "storage/compaction.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "storage/data_dir.h"
+#include "storage/snapshot_stream.h"
+
+namespace topod::storage {
+
+namespace {
+
+// A compaction must free so much: an automatic one, and one that an operator requests.
+constexpr size_t kLeastFreedBytes = size_t{16} * 1024 * 1024;
+constexpr size_t kLeastRequestedBytes = size_t{1} * 1024 * 1024;
+constexpr size_t kLeftFreeDuringCopyBytes = size_t{16} * 1024 * 1024;
+constexpr size_t kCopiedPieceBytes = size_t{256} * 1024;
+
+size_t live_bytes(const Store& store) {
+  const StoreSpace space = store.space();
+  return space.pages.all() * space.page_bytes;
+}
+
+Result<> copy_rows(const Store& store, const std::string& to,
+                   const std::function<bool()>& is_cancelled) {
+  auto snapshot = TRY(store.snapshot());
+  auto source = TRY(SnapshotSource::open(std::move(snapshot), kCopiedPieceBytes));
+  // This map is small, because the address space may be limited.
+  const size_t map_bytes = 2 * live_bytes(store) + kLeastFreedBytes;
+  const auto sink = TRY(SnapshotSink::create(
+      to, {.map_bytes = map_bytes, .files = store.options().files}, source.meta()));
+  for (SnapshotPiece piece; !is_cancelled || !is_cancelled();) {
+    if (!TRY(source.next(piece))) return sink->finish(source.sums());
+    TRY(sink->add(piece));
+  }
+  return failure(Error::kLocked, "the server stops");
+}
+
+}  // namespace
+
+bool is_mostly_free(const Store& store) {
+  return store.used_bytes() > 2 * live_bytes(store) + kLeastFreedBytes;
+}
+
+bool is_worth_compacting(const Store& store) {
+  const size_t live = live_bytes(store);
+  return store.used_bytes() > live + std::max(live / 8, kLeastRequestedBytes);
+}
+
+bool has_space_to_compact(const Store& store) {
+  const auto free = store.options().files->free_bytes(store.dir());
+  return !free || *free >= live_bytes(store) + kLeftFreeDuringCopyBytes;
+}
+
+Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled) {
+  TRY(store.check_path());
+  if (!has_space_to_compact(store)) {
+    return failure(Error::kNoSpace, store.dir() + ": the disk has no room for a copy of its " +
+                                        std::to_string(live_bytes(store) >> 20) +
+                                        " MiB of live pages");
+  }
+  FileSystem& files = *store.options().files;
+  const size_t before = store.used_bytes();
+  // The next start removes a directory with this suffix.
+  const std::string copy = store.dir() + std::string(kUnfinishedSuffix);
+  if (TRY(files.exists(copy))) TRY(remove_folder(files, copy));
+  const Result<> done = copy_rows(store, copy, is_cancelled).and_then([&]() -> Result<> {
+    if (store.has_snapshots()) return failure(Error::kLocked, "a snapshot is being read");
+    return store.replace_files(copy);
+  });
+  static_cast<void>(remove_folder(files, copy));
+  TRY(done);
+  return before - std::min(before, store.used_bytes());
+}
+
+}  // namespace topod::storage
