@@ -71,7 +71,7 @@ endif
 expected_dep = dependency('tl-expected', method : 'cmake', modules : ['tl::expected'])
 protobuf_dep = dependency('protobuf')
 xxhash_dep = dependency('libxxhash')
-# storage/lmdb_pages.cc reads the page format of LMDB 0.9, which 1.0 has changed. Its development
+# storage/lmdb/lmdb_pages.cc reads the page format of LMDB 0.9, which 1.0 has changed. Its development
 # versions are numbered from 0.9.90.
 # LMDB itself ships no pkg-config file; only some distributions add one. The same holds for snappy.
 lmdb_dep = dependency('lmdb', required : false)

@@ -23,7 +23,7 @@
 #include "server/system/crash_trace.h"
 #include "server/system/logging.h"
 #include "storage/descriptors.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "storage/verify.h"
 
 namespace {

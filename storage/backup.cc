@@ -20,7 +20,7 @@
 #include "proto/limits.h"
 #include "storage/atomic_file.h"
 #include "storage/file.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "storage/loader.h"
 #include "storage/row_writer.h"
 #include "storage/store.h"

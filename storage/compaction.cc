@@ -34,7 +34,7 @@ Result<> copy_rows(const Store& store, const std::string& to,
     if (!TRY(source.next(piece))) return sink->finish(source.sums());
     TRY(sink->add(piece));
   }
-  return failure(Error::kLocked, "the server stops");
+  return failure("the server stops");
 }
 
 }  // namespace
@@ -44,13 +44,14 @@ bool is_mostly_free(const Store& store) {
 }
 
 bool is_worth_compacting(const Store& store) {
-  const size_t live = live_bytes(store);
-  return store.used_bytes() > live + std::max(live / 8, kLeastRequestedBytes);
+  return store.space().reclaimable_bytes > std::max(live_bytes(store) / 8, kLeastRequestedBytes);
 }
+
+size_t bytes_to_compact(const Store& store) { return live_bytes(store) + kLeftFreeDuringCopyBytes; }
 
 bool has_space_to_compact(const Store& store) {
   const auto free = store.options().files->free_bytes(store.dir());
-  return !free || *free >= live_bytes(store) + kLeftFreeDuringCopyBytes;
+  return !free || *free >= bytes_to_compact(store);
 }
 
 Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled) {
@@ -65,10 +66,8 @@ Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled) 
   // The next start removes a directory with this suffix.
   const std::string copy = store.dir() + std::string(kUnfinishedSuffix);
   if (TRY(files.exists(copy))) TRY(remove_folder(files, copy));
-  const Result<> done = copy_rows(store, copy, is_cancelled).and_then([&]() -> Result<> {
-    if (store.has_snapshots()) return failure(Error::kLocked, "a snapshot is being read");
-    return store.replace_files(copy);
-  });
+  const Result<> done =
+      copy_rows(store, copy, is_cancelled).and_then([&] { return store.replace_files(copy); });
   static_cast<void>(remove_folder(files, copy));
   TRY(done);
   return before - std::min(before, store.used_bytes());

@@ -1,8 +1,8 @@
 // Rewrites a stored tree without its free pages, which LMDB never returns to the disk.
 //
 // The rows are copied into a new file, which then takes the place of the old one by a rename. A
-// crash or a full disk leaves one of the two, and both hold the same checkpoint. All functions are
-// for the thread that commits.
+// crash or a full disk leaves one of the two, and both hold the same checkpoint. Only the thread
+// that commits may compact.
 #pragma once
 
 #include <cstddef>
@@ -15,13 +15,14 @@ namespace topod::storage {
 
 // True if clearly more than half of the pages are free. Updates alone never free so many.
 [[nodiscard]] bool is_mostly_free(const Store& store);
-// True if enough pages are free for a compaction that an operator asks for.
+// True if a compaction would shorten the file noticeably.
 [[nodiscard]] bool is_worth_compacting(const Store& store);
-// True if the disk has space for the copy, and for the log meanwhile.
+// Returns the free space that a compaction needs: for the copy, and for the log meanwhile.
+[[nodiscard]] size_t bytes_to_compact(const Store& store);
 [[nodiscard]] bool has_space_to_compact(const Store& store);
 
-// Returns the size of the pages that were freed. kLocked: a snapshot is open, or the compaction was
-// cancelled. After an error the store is used as before.
+// Returns the size of the pages that were dropped. After an error, and if it is cancelled, the
+// store is used as before.
 Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled = {});
 
 }  // namespace topod::storage

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "proto/base/error.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "storage/row_writer.h"
 #include "storage/tree_schema.h"
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "proto/base/worker.h"
-#include "storage/lmdb.h"
-#include "storage/lmdb_pages.h"
+#include "storage/lmdb/lmdb.h"
+#include "storage/lmdb/lmdb_pages.h"
 #include "storage/row_writer.h"
 #include "storage/snapshot_stream.h"
 #include "storage/store.h"

@@ -10,7 +10,7 @@
 
 #include "proto/base/error.h"
 #include "storage/checkpoint.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "storage/tree_schema.h"
 
 namespace topod::storage {

@@ -15,6 +15,8 @@ namespace topod::storage {
 namespace {
 
 constexpr size_t kRowHeaderBytes = 4;
+// A transaction takes about three times its size in memory, which a server near its limit lacks.
+constexpr size_t kTransactionBytes = size_t{2} * 1024 * 1024;
 
 tl::unexpected<Error> broken(const std::string& what) {
   return damaged("the received tree: " + what);
@@ -190,7 +192,7 @@ Result<> SnapshotSink::add(const SnapshotPiece& piece) {
   ++sums_.pieces;
   append_hash(hashes_, piece.hash);
   pending_ += piece.rows;
-  if (pending_rows_ < options_.transaction_rows) return {};
+  if (pending_rows_ < options_.transaction_rows && pending_.size() < kTransactionBytes) return {};
   return write_pending(false);
 }
 

@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "proto/base/error.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "storage/store.h"
 #include "storage/tree_schema.h"
 

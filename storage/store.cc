@@ -117,6 +117,7 @@ Result<Store> Store::open(const std::string& tree_dir, const Options& options) {
   if (!exists) return failure(Error::kMissing, tree_dir + ": no tree here");
   TRY(store.open_environment(Access::kRead));
   if (const Result<> done = store.make_writable(); !lacks_space(done)) TRY(done);
+  store.note_sizes();
   return store;
 }
 
@@ -128,7 +129,7 @@ Result<> Store::check_path() const {
 }
 
 // A reading environment takes no lock, so it may be open beside the one that it replaces.
-Result<> Store::open_environment(Access access) {
+Result<> Store::open_environment(Access access, bool is_new_file) {
   const bool writes = access != Access::kRead;
   auto environment = TRY(
       lmdb::Environment::open(dir_, {.map_bytes = writes ? map_bytes_ : 1, .read_only = !writes}));
@@ -138,7 +139,7 @@ Result<> Store::open_environment(Access access) {
   if (writes && transaction.id() != environment.last_commit() + 1) {
     // A backup has kept a lock table alive that belongs to an earlier state of the file.
     TRY(options_.files->remove(dir_ + "/" + std::string(lmdb::kLockFileName)));
-    return open_environment(access);
+    return open_environment(access, is_new_file);
   }
   const TableHandles tables = TRY(open_tables(transaction, access == Access::kCreate));
   pages_ = TRY(count_pages(transaction, tables));
@@ -147,11 +148,16 @@ Result<> Store::open_environment(Access access) {
   is_writable_ = writes;
   page_bytes_ = environment.page_bytes();
   if (writes) map_bytes_ = environment.map_bytes();
-  gate_->close();
-  environment_ = std::move(environment);
-  tables_ = tables;
+  auto other = std::make_shared<lmdb::Environment>(std::move(environment));
+  // Snapshots of the same file are not in the new lock table, so its writer would overtake them.
+  if (!is_new_file) gate_->close();
+  {
+    const std::lock_guard lock(sizes_->mutex);
+    environment_.swap(other);
+    tables_ = tables;
+  }
   gate_->open();
-  note_sizes();
+  sizes_->used_bytes = environment_->used_pages() * page_bytes_;
   return {};
 }
 
@@ -177,13 +183,16 @@ Result<> Store::replace_files(const std::string& from_dir) {
   TRY(check_path());
   TRY(move(kTreeFileName));
   is_writable_ = false;
-  file_bytes_ = 0;
   // Backups that read the old file keep its lock table. If this fails, that table is found stale.
-  static_cast<void>(move(lmdb::kLockFileName));
+  const bool has_own_table = move(lmdb::kLockFileName).has_value();
   const ScopedDescriptorWait wait;
-  TRY(open_environment(Access::kRead));
-  const Result<> done = make_writable();
-  return lacks_space(done) ? Result<>() : done;
+  const bool is_open = has_own_table && options_.files->sync_dir(dir_) &&
+                       open_environment(Access::kWrite, /*is_new_file=*/true);
+  if (!is_open) TRY(open_environment(Access::kRead));
+  // Clients must not find the disk full just because the new file has no step yet.
+  if (std::exchange(file_bytes_, 0) > 0) return prepare();
+  note_sizes();
+  return {};
 }
 
 Result<> Store::prepare() {
@@ -196,15 +205,18 @@ Result<> Store::prepare() {
   return lacks_space(done) ? Result<>() : done;
 }
 
+// Before the disk is full, even a small tree gets a whole step: deletes can only make room for
+// writes in a file that is several times as long as the reserve.
+size_t Store::step_bytes(size_t tree_bytes) const {
+  if (free_bytes_ < kShortDiskBytes) return options_.extend_bytes;
+  return std::min(options_.extend_bytes, std::max(tree_bytes / 8, kTreeExtendBytesMin));
+}
+
 Result<> Store::extend_file() {
   const bool is_first = file_bytes_ == 0;
   file_bytes_ = TRY(file_->size());
   free_bytes_ = options_.files->free_bytes(dir_).value_or(INT64_MAX);
-  // Before the disk is full, even a small tree gets a whole step: deletes can only make room for
-  // writes in a file that is several times as long as the reserve.
-  const size_t eighth = std::max(used_bytes() / 8, kTreeExtendBytesMin);
-  const size_t step =
-      std::min(options_.extend_bytes, free_bytes_ < kShortDiskBytes ? SIZE_MAX : eighth);
+  const size_t step = step_bytes(used_bytes());
   const size_t reserved = used_bytes() + space().reserve_bytes();
   const size_t available = file_bytes_ + free_bytes_;
   const size_t limit =
@@ -370,8 +382,12 @@ Result<> Store::set_map(size_t bytes) {
 Result<Snapshot> Store::snapshot() const {
   gate_->enter();
   Snapshot::Pass pass(gate_);
-  auto transaction = TRY(environment_->begin_read());
-  return Snapshot(std::move(pass), std::move(transaction), tables_, dir_);
+  std::unique_lock lock(sizes_->mutex);
+  std::shared_ptr<const lmdb::Environment> environment = environment_;
+  const TableHandles tables = tables_;
+  lock.unlock();
+  auto transaction = TRY(environment->begin_read());
+  return Snapshot(std::move(pass), std::move(environment), std::move(transaction), tables, dir_);
 }
 
 StoreSpace Store::space() const {
@@ -396,8 +412,14 @@ void Store::note_sizes(bool is_commit_done) {
   const size_t free_pages = is_full && is_writable_ ? environment_->free_pages().value_or(0) : 0;
   const size_t in_file_bytes =
       file_bytes_ - std::min(file_bytes_, used_bytes) + free_pages * page_bytes_;
+  // A compacted file gets a reserve and a step again.
+  const size_t live_bytes = pages_.all() * page_bytes_;
+  const size_t compacted_bytes = live_bytes + space().reserve_bytes() + step_bytes(live_bytes);
+  const size_t excess_bytes =
+      file_bytes_ == 0 ? SIZE_MAX : file_bytes_ - std::min(file_bytes_, compacted_bytes);
   const std::lock_guard lock(sizes_->mutex);
   sizes_->space = {.is_full = is_full,
+                   .reclaimable_bytes = std::min(used_bytes - live_bytes, excess_bytes),
                    .room_bytes = is_writable_ ? in_file_bytes + disk_bytes : 0,
                    .expected_bytes = is_commit_done ? 0 : sizes_->space.expected_bytes,
                    .pages = pages_,

@@ -23,7 +23,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,8 +31,8 @@
 #include "storage/checkpoint.h"
 #include "storage/file.h"
 #include "storage/leaf_packer.h"
-#include "storage/lmdb.h"
-#include "storage/reader_gate.h"
+#include "storage/lmdb/lmdb.h"
+#include "storage/lmdb/reader_gate.h"
 #include "storage/row_writer.h"
 #include "storage/store_space.h"
 #include "storage/tree_schema.h"
@@ -66,13 +65,16 @@ class Snapshot {
     ~Pass();
     std::shared_ptr<ReaderGate> gate;
   };
-  Snapshot(Pass pass, lmdb::Transaction transaction, const TableHandles& tables, std::string where)
+  Snapshot(Pass pass, std::shared_ptr<const lmdb::Environment> environment,
+           lmdb::Transaction transaction, const TableHandles& tables, std::string where)
       : pass_(std::move(pass)),
+        environment_(std::move(environment)),
         transaction_(std::move(transaction)),
         tables_(tables),
         where_(std::move(where)) {}
 
   Pass pass_;
+  std::shared_ptr<const lmdb::Environment> environment_;  // It outlasts a compaction.
   lmdb::Transaction transaction_;
   TableHandles tables_;
   std::string where_;
@@ -104,8 +106,8 @@ class Store {
   // On a full disk, frees some of the pages that deletes have left half empty. Returns false once
   // there is nothing more to gain.
   Result<bool> pack();
-  // Takes over the files of another tree, which must hold the same checkpoint. This waits for all
-  // snapshots to end.
+  // Takes over the files of another tree, which must hold the same checkpoint. Open snapshots go on
+  // reading the old file.
   Result<> replace_files(const std::string& from_dir);
   // Fails if the directory was deleted, because another server may use the same path by now.
   [[nodiscard]] Result<> check_path() const;
@@ -113,7 +115,6 @@ class Store {
 
   // ---- for any thread ------------------------------------------------------------------------
   [[nodiscard]] Result<Snapshot> snapshot() const;
-  [[nodiscard]] bool has_snapshots() const { return !gate_->is_empty(); }
   // True while the map cannot be replaced because snapshots are open.
   [[nodiscard]] bool awaits_snapshots() const { return gate_->closed(); }
   // The size of all pages that were ever used, including those that are free now.
@@ -134,15 +135,16 @@ class Store {
     std::atomic<size_t> used_bytes = 0;
     std::atomic<size_t> map_bytes = 0;
     std::atomic<bool> has_plenty = false;
-    std::mutex mutex;  // guards `space`
+    std::mutex mutex;  // guards `space`, and the replacement of `environment_` and `tables_`
     StoreSpace space;
   };
   enum class Access : uint8_t { kRead, kWrite, kCreate };
 
   Store(std::string dir, const Options& options) : dir_(std::move(dir)), options_(options) {}
   [[nodiscard]] std::string file_path() const;
-  Result<> open_environment(Access access);
+  Result<> open_environment(Access access, bool is_new_file = false);
   Result<> make_writable();
+  [[nodiscard]] size_t step_bytes(size_t tree_bytes) const;
   Result<> extend_file();
   Result<> with_recovery(const std::function<Result<>()>& write);
   Result<> write(const Checkpoint& checkpoint, const CheckpointMeta& meta);
@@ -156,7 +158,7 @@ class Store {
 
   std::string dir_;
   Options options_;
-  std::optional<lmdb::Environment> environment_;
+  std::shared_ptr<lmdb::Environment> environment_;
   std::unique_ptr<File> file_;  // This is data.mdb.
   bool is_writable_ = false;
   size_t file_bytes_ = 0;

@@ -16,6 +16,8 @@ struct TreePages {
 struct StoreSpace {
   // The file could not be extended in advance, or a write has failed for lack of space.
   bool is_full = false;
+  // A compaction would shorten the file by at least so much.
+  size_t reclaimable_bytes = 0;
   // Space for checkpoints in the file and on the disk, including the reserve.
   size_t room_bytes = 0;
   // The part of `room_bytes` that the commit in progress may take.

@@ -118,7 +118,7 @@ StoreThread::Step StoreThread::wait_for_work() {
     if (failed_) return Step::kEnd;
     if (work_.has_value() && !refused_) return Step::kCommit;
     if (stopping_) return Step::kEnd;
-    if (is_compaction_due_ && !store_.has_snapshots()) return Step::kCompact;
+    if (is_compaction_due_) return Step::kCompact;
     if (now >= scrub_at_) return Step::kScrub;
     if (store_.space().is_full && now >= look_at_) return Step::kLookForSpace;
     if (may_pack_) return Step::kPack;
@@ -177,9 +177,8 @@ void StoreThread::compact() {
   };
   const Result<size_t> freed =
       is_worth_compacting(store_) ? storage::compact(store_, is_cancelled) : 0;
-  if (!freed && freed.error().kind == Error::kLocked) return;  // It stays due.
+  if (is_cancelled()) return;
   if (!freed && freed.error().kind == Error::kDamaged) note_damage(freed.error());
-  look_for_space();
   if (freed != 0U) resting_slices_ = options_.slices_between_compactions;
   {
     const std::lock_guard lock(mutex_);

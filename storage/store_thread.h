@@ -62,7 +62,7 @@ class StoreThread {
   [[nodiscard]] bool busy() const;
   // Must not be busy, nor stopped.
   void submit(Checkpoint checkpoint, const CheckpointMeta& meta);
-  // Compacts the tree after the submitted checkpoint, once no snapshot is open. If that is not
+  // Compacts the tree after the submitted checkpoint. If that is not
   // worth the work, `on_compaction` reports 0 bytes.
   void request_compaction();
   // What was submitted, if there was no space for it.

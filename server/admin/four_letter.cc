@@ -52,7 +52,9 @@ std::string not_serving_text(Word word, const Stats& stats) {
   std::string text(kNotServing);
   if (word != Word::kSrvr && word != Word::kStat) return text;
   // These two say why, and show which members are blank and whose data are the latest.
-  return text + "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
+  text += "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
+  if (stats.disk_space == zab::DiskSpace::kNone) text += "Disk full: the WAL cannot be written\n";
+  return text;
 }
 
 std::string identity_text(const Stats& stats) {

@@ -228,6 +228,8 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   list.ours("writes_refused", stats.disk_space != zab::DiskSpace::kEnough);
   list.ours("sessions_refused", stats.disk_space == zab::DiskSpace::kNone);
   list.ours("data_directory_lost", stats.has_lost_data_directory);
+  list.ours("compaction_frees_bytes", stats.compaction.frees_bytes);
+  list.ours("compaction_needs_bytes", stats.compaction.needs_bytes);
   list.ours("history_retain_ms", stats.history.retain_ms);
   list.ours("history_begin_ms", stats.history.begin_ms);
   list.ours("history_bytes", stats.history.bytes);

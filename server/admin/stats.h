@@ -151,6 +151,7 @@ struct Stats {
   uint64_t log_queued_bytes = 0;
   Histogram checkpoint_us;
   std::optional<loop::StoredCheckpoint> last_checkpoint;  // of this run
+  loop::DueCompaction compaction;
   loop::HistoryStats history;
 };
 

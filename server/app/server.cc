@@ -266,7 +266,8 @@ void Server::wire_components(recovery::OpenedData data) {
       system::SampledPaths{.data_dir = config_.data_dir,
                            .tree_dir = tree_->path(),
                            .log_dir = data.log_dir,
-                           .identity_file = std::filesystem::exists(identity) ? identity : ""});
+                           .identity_file = std::filesystem::exists(identity) ? identity : "",
+                           .damaged_prefix = std::string(storage::kDamagedPrefix)});
   archiver_.emplace(config_, data.log_dir, data.log_identity, *tree_, *log_);
   loop_.emplace(loop_limits(config_), *replica_, *listener_, *log_, *tree_, clock_, entropy_);
   administration_.emplace(

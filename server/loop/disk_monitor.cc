@@ -29,7 +29,7 @@ void tell(zab::DiskSpace space) {
     case zab::DiskSpace::kNone:
       return system::log(system::Event::kDiskFull, system::LogLevel::kError, "disk",
                          "the disk is full and the reserve is used up: all writes and new sessions "
-                         "are refused; reads continue. Free disk space");
+                         "are refused, and only existing sessions can read. Free disk space");
   }
 }
 

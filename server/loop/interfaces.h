@@ -219,6 +219,12 @@ class Auditor {
   virtual void audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) = 0;
 };
 
+// Both numbers are 0 unless the stored tree is mostly free pages.
+struct DueCompaction {
+  uint64_t frees_bytes = 0;
+  uint64_t needs_bytes = 0;  // of free disk space
+};
+
 // A checkpoint that is on disk.
 struct StoredCheckpoint {
   Zxid zxid;
@@ -241,6 +247,7 @@ class TreeStore {
   // Returns the tree's free pages to the disk, including those of the changes collected so far.
   using Compacted = std::function<void(const Result<>&)>;
   virtual void compact(Compacted answer) { answer({}); }
+  [[nodiscard]] virtual DueCompaction due_compaction() const { return {}; }
   // Where the tree in use lies; empty: not on a disk.
   [[nodiscard]] virtual std::string path() const = 0;
   // Size of the after-images that are in no checkpoint yet.

@@ -28,7 +28,7 @@ constexpr int64_t kReplaceAgainWritableMs = 3'600'000;
 constexpr int64_t kWriteAgainMs = 1'000;
 
 // Of a new file with this tree, generously: pages may be half empty. The file in use may be far
-// longer, for it does not shrink.
+// longer until it is compacted.
 uint64_t stored_bytes(const state::Tree& tree) {
   constexpr uint64_t kRowOverheadBytes = 256;
   return 2 * (tree.data_bytes() + tree.size() * kRowOverheadBytes);
@@ -60,7 +60,7 @@ void log_compaction(const Result<size_t>& freed) {
     system::log_warn("store", "cannot compact the on-disk database; it is used as it is",
                      {{"why", freed.error().what}});
   } else if (*freed > 0) {
-    system::log_info("store", "compacted the on-disk database", {{"freedBytes", *freed}});
+    system::log_info("store", "compacted the on-disk database", {{"droppedPageBytes", *freed}});
   }
 }
 
@@ -367,6 +367,12 @@ bool TreeAdapter::has_room_for(size_t requests, size_t bytes) const {
   if (is_over_memory_limit() && !lacks_space() && refused_bytes_ == 0) return false;
   if (thread_->store().has_plenty() && !lacks_space() && refused_bytes_ == 0) return true;
   return budget(requests, bytes).has_room;
+}
+
+DueCompaction TreeAdapter::due_compaction() const {
+  const storage::Store& store = thread_->store();
+  if (!storage::is_mostly_free(store) || !storage::is_worth_compacting(store)) return {};
+  return {store.space().reclaimable_bytes, storage::bytes_to_compact(store)};
 }
 
 bool TreeAdapter::lacks_space() const { return lacks_space_ || system::mapped_write_waits(); }

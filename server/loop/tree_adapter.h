@@ -64,6 +64,8 @@ class TreeAdapter final : public TreeStore {
   [[nodiscard]] int64_t checkpoint_age_ms(int64_t now_ms) const;
   [[nodiscard]] std::optional<StoredCheckpoint> last_checkpoint() const override { return last_; }
 
+  [[nodiscard]] DueCompaction due_compaction() const override;
+
   [[nodiscard]] uint64_t generation() const { return generation_; }
   // For snapshots on another thread, which may keep it beyond a switch to the next generation.
   [[nodiscard]] std::shared_ptr<const storage::Store> store() const {

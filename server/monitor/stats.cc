@@ -192,6 +192,7 @@ admin::Stats Administration::stats() const {
       .log_queued_bytes = log_.queued_bytes(),
       .checkpoint_us = tree_.checkpoint_durations_us(),
       .last_checkpoint = tree_.last_checkpoint(),
+      .compaction = tree_.due_compaction(),
       .history = history_ ? history_() : loop::HistoryStats{},
   };
 }

@@ -10,7 +10,6 @@
 #include <fstream>
 
 #include "proto/base/escape.h"
-#include "storage/data_dir.h"
 
 namespace topod::system {
 
@@ -78,13 +77,14 @@ DirectorySample sample_directory(const std::string& directory, const char* exten
 }
 
 // The operator may do anything with these directories, so errors do not count.
-uint64_t damaged_bytes_in(const std::string& directory) {
+uint64_t damaged_bytes_in(const std::string& directory, const std::string& prefix) {
+  if (prefix.empty()) return 0;
   uint64_t bytes = 0;
   std::error_code error;
   const std::filesystem::directory_iterator end;
   for (std::filesystem::directory_iterator it(directory, error); !error && it != end;
        it.increment(error)) {
-    if (!it->path().filename().string().starts_with(storage::kDamagedPrefix)) continue;
+    if (!it->path().filename().string().starts_with(prefix)) continue;
     std::string ignored;
     bytes += sample_directory(it->path(), "", ignored).bytes;
   }
@@ -142,9 +142,9 @@ FileSample sample_files(const SampledPaths& paths) {
   sample.tree_bytes = sample_directory(paths.tree_dir, ".mdb", sample.error).bytes;
   const DirectorySample log = sample_directory(paths.log_dir, ".seg", sample.error);
   sample.log_bytes = log.bytes;
-  sample.damaged_bytes = damaged_bytes_in(paths.data_dir);
+  sample.damaged_bytes = damaged_bytes_in(paths.data_dir, paths.damaged_prefix);
   if (std::error_code error; !std::filesystem::equivalent(paths.log_dir, paths.data_dir, error)) {
-    sample.damaged_bytes += damaged_bytes_in(paths.log_dir);
+    sample.damaged_bytes += damaged_bytes_in(paths.log_dir, paths.damaged_prefix);
   }
   sample.is_log_missing = log.has_no_data;
   if (const auto times = read_backup_note(paths.data_dir + "/backup-times")) {

@@ -18,7 +18,8 @@ struct SampledPaths {
   std::string data_dir;
   std::string tree_dir;
   std::string log_dir;
-  std::string identity_file;  // exists for as long as the data does; empty: not checked
+  std::string identity_file;        // exists for as long as the data does; empty: not checked
+  std::string damaged_prefix = {};  // of the names of quarantined directories
 };
 
 struct FileSample {

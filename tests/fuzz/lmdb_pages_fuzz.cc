@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "proto/base/check.h"
-#include "storage/lmdb_pages.h"
+#include "storage/lmdb/lmdb_pages.h"
 #include "storage/store.h"
 #include "tests/fuzz/target.h"
 

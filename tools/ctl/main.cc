@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/join/token.h"
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command_line.h"
 #include "tools/ctl/reports/no_session.h"

@@ -94,5 +94,6 @@ class DiskUseTest(unittest.TestCase):
         (self.server.data_dir / 'damaged-1' / 'tree.1' / 'data.mdb').write_bytes(bytes(3 * MIB))
         self.server.start()
         after = doctor()
-        self.assertRegex(' '.join(after.out.split()), 'old damaged-N directories in .* take 3(.0)? MiB')
+        self.assertRegex(' '.join(after.out.split()),
+                         f'damaged-N directories in {self.server.data_dir} take 3(.0)? MiB')
         self.assertEqual(after.code, before.code)

@@ -257,11 +257,32 @@ class FullXfsTest(OnFullFileSystem):
         await_log(self.server, 'waiting for disk space')
         self.server.await_start()
         self.assertEqual(four_letter(self.server, 'ruok'), 'imok')
+        tool = ('--servers', self.server.address, '--request-timeout', '1s')
+        self.assertIn('its disk is full', run_tool(*tool, 'get', '/kept', code=3).err)
+        said = run_tool(*tool, 'doctor', code=7).out
+        self.assertIn('no space for a single log entry', said.splitlines()[0])
+        self.assertNotIn('peer ports', said)
         self.ballast.unlink()
         await_log(self.server, 'disk space is available again')
         with WireClient(self.server) as client:
             self.assertEqual(client.get_data('/kept')[0], b'kept')
             client.set_data('/kept', b'again')
+
+    def test_doctor_says_what_a_compaction_lacks(self):
+        self.server.config['logRetainBytes'] = 0
+        self.start_on('xfs')
+        for number in range(140):
+            self.client.create(f'/{number}', LARGE)
+        self.server.restart()
+        self.fill()
+        with WireClient(self.server) as client:
+            for number in range(100):
+                client.delete(f'/{number}')
+        self.fill()
+        await_that(lambda: 'no room to compact' in run_tool(
+            '--servers', self.server.address, 'doctor', code=None).out, 'doctor reports it')
+        self.ballast.unlink()
+        await_log(self.server, 'compacted the on-disk database')
 
 
 class FullBtrfsTest(OnFullFileSystem):

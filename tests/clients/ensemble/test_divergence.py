@@ -66,7 +66,7 @@ class DivergenceTest(unittest.TestCase):
         self.assertEqual({name for name in names if name.startswith(('lost', 'since'))},
                          {'since0', 'since1', 'since2'})
 
-        self.check_doctor(one, str(one.data_dir))
+        self.check_doctor(one, f'{one.data_dir}\n')
         saved = one.folder / 'saved'
         run_tool('backup', '--data-dir', kept.parent, '--discard-damaged', saved)
         self.assertIn('/lost99', run_tool('--servers', one.address, 'diff', f'file:{saved}', '/',

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -26,9 +27,11 @@ class FillableDisk : public FileSystem {
   std::atomic<uint64_t> allocated = 0;             // the last size asked for
 
   std::string unsyncable_dir;
+  std::function<void()> on_call = [] {};  // before an open, or a question for free space
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenFlags flags) override {
     while (hangs) ::pause();
+    on_call();
     auto file = real_.open(path, flags);
     if (!file) return file;
     return std::make_unique<FillableFile>(*this, std::move(*file));
@@ -49,6 +52,7 @@ class FillableDisk : public FileSystem {
   }
   Result<uint64_t> free_bytes(const std::string& /*dir*/) override {
     ++questions;
+    on_call();
     return full ? 0 : free.load();
   }
 

@@ -282,7 +282,7 @@ TEST_F(FileSizeTest, ShrinksByACompactionWhichKeepsTheCheckpoint) {
   const auto freed = compact(*store_);
   ASSERT_TRUE(freed) << freed.error().what;
   EXPECT_GT(*freed, 30 * kMiB);
-  EXPECT_LT(file_bytes(), kMiB);
+  EXPECT_LT(file_bytes(), 6 * kMiB) << "with its reserve and its step";
   EXPECT_EQ(disk_.list(folder_ / "").value(), std::vector<std::string>{"tree.1"});
   expect_stored();
   reopen(options());
@@ -291,16 +291,38 @@ TEST_F(FileSizeTest, ShrinksByACompactionWhichKeepsTheCheckpoint) {
   expect_stored();
 }
 
-TEST_F(FileSizeTest, StaysWhileASnapshotIsReadOrWhenTheCompactionIsCancelled) {
+TEST_F(FileSizeTest, StaysWhenTheCompactionIsCancelled) {
   load_and_delete_most();
-  EXPECT_EQ(compact(*store_, [] { return true; }).error().kind, Error::kLocked);
-  {
-    const auto reader = store_->snapshot();
-    EXPECT_EQ(compact(*store_).error().kind, Error::kLocked);
-  }
+  EXPECT_FALSE(compact(*store_, [] { return true; }));
   EXPECT_TRUE(is_mostly_free(*store_));
   EXPECT_EQ(disk_.list(folder_ / "").value(), std::vector<std::string>{"tree.1"});
   expect_stored();
+}
+
+TEST_F(FileSizeTest, ACompactionDisturbsNeitherReadersNorWriters) {
+  load_and_delete_most();
+  {
+    const auto reader = store_->snapshot();
+    disk_.on_call = [this] {
+      EXPECT_FALSE(store_->space().is_full);
+      EXPECT_GT(store_->space().room_bytes, 64 * kMiB);
+    };
+    ASSERT_TRUE(compact(*store_));
+    disk_.on_call = [] {};
+    write(put_up_to(200));
+    size_t rows = 0;
+    EXPECT_TRUE(reader->scan(Table::kNodes, {}, [&](auto, auto) { return ++rows > 0; }));
+    EXPECT_EQ(rows, 100U);
+  }
+  expect_stored();
+}
+
+TEST_F(FileSizeTest, ACompactionIsWorthNothingIfTheNextStepWouldTakeItsGain) {
+  disk_.free = 300 * kMiB;
+  write(put_up_to(10'000));
+  write(put_up_to(10'000));
+  EXPECT_GT(store_->used_bytes(), 20 * kMiB);
+  EXPECT_FALSE(is_worth_compacting(*store_));
 }
 
 // After a power failure the old file could return, without the checkpoints in the new one.

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "storage/descriptors.h"
-#include "storage/lmdb_pages.h"
+#include "storage/lmdb/lmdb_pages.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/store_fixture.h"
 #include "tests/unit/storage/tree_model.h"

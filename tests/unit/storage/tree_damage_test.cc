@@ -16,7 +16,7 @@
 #include <sstream>
 #include <string>
 
-#include "storage/lmdb_pages.h"
+#include "storage/lmdb/lmdb_pages.h"
 #include "storage/loader.h"
 #include "storage/store.h"
 #include "tests/unit/storage/temporary_folder.h"

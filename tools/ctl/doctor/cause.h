@@ -103,6 +103,7 @@ enum class Cause : uint8_t {
   kMemoryHigh,
 
   // Disks
+  kDiskUnwritable,
   kDiskFull,
   kDiskFullSessions,
   kDiskFullRecorded,
@@ -114,6 +115,7 @@ enum class Cause : uint8_t {
   kDiskLow,
   kDiskLowInodes,
   kDiskQuarantine,
+  kDiskCompaction,
 
   // Leaders and peer connections
   kMembersChanged,

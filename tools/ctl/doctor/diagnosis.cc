@@ -131,6 +131,8 @@ class Diagnosis : doctor::Findings {
       Cause cause = Cause::kServerSilent;
       if (report.is_foreign) {
         cause = Cause::kEnsembleDiffers;
+      } else if (report.is_wal_full) {
+        cause = Cause::kDiskUnwritable;
       } else if (report.is_waiting) {
         cause = is_cut_off(report) ? Cause::kServerCutOff : Cause::kServerWaits;
       } else if (report.is_unknown()) {
@@ -404,7 +406,7 @@ class Diagnosis : doctor::Findings {
       judge_disk(report, "data");
       judge_disk(report, "log");
       judge_inodes(report);
-      judge_quarantine(report);
+      judge_reclaimable(report);
     }
     judge_memory(report);
     judge_load(report);
@@ -501,20 +503,33 @@ class Diagnosis : doctor::Findings {
     add(Cause::kDiskLowInodes, report, {{"freeInodes", free}});
   }
 
-  void judge_quarantine(const MemberReport& report) {
-    const int64_t bytes = report.number("quarantined_bytes").value_or(0);
-    if (bytes <= 0) return;
-    std::string place = data_dir_of(report);
-    const auto log_dir = report.conf.find("dataLogDir");
-    if (log_dir != report.conf.end() && !log_dir->second.starts_with(place)) {
-      place += " and " + log_dir->second;
+  // Space that an operator can win back.
+  void judge_reclaimable(const MemberReport& report) {
+    if (const int64_t bytes = report.number("quarantined_bytes").value_or(0); bytes > 0) {
+      std::string place = data_dir_of(report);
+      const auto log_dir = report.conf.find("dataLogDir");
+      if (log_dir != report.conf.end() && log_dir->second != place + "/wal" &&
+          log_dir->second != place) {
+        place += " or " + log_dir->second;
+      }
+      add(Cause::kDiskQuarantine, report, {{"dataDir", place}, {"quarantinedBytes", bytes}});
     }
-    add(Cause::kDiskQuarantine, report, {{"dataDir", place}, {"quarantinedBytes", bytes}});
+    const int64_t needs = report.number("compaction_needs_bytes").value_or(0);
+    const int64_t lacks = needs - report.number("data_disk_free_bytes").value_or(needs);
+    if (lacks <= 0) return;
+    add(Cause::kDiskCompaction, report,
+        {{"freesBytes", report.number("compaction_frees_bytes").value_or(0)},
+         {"lacksBytes", lacks}});
   }
 
+  // As in ZooKeeper, `conf` names the directory of the database, which lies in the data directory.
   static std::string data_dir_of(const MemberReport& report) {
     const auto dir = report.conf.find("dataDir");
-    return dir == report.conf.end() ? "its data directory" : dir->second;
+    if (dir == report.conf.end()) return "its data directory";
+    const size_t name = dir->second.rfind('/');
+    const bool is_tree =
+        name != std::string::npos && dir->second.substr(name).starts_with("/tree.");
+    return is_tree ? dir->second.substr(0, name) : dir->second;
   }
 
   void judge_load(const MemberReport& report) {

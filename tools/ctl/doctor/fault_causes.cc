@@ -462,6 +462,13 @@ constexpr CauseRow kRows[] = {
      kFreeMemory},
 
     // Disks
+    {kDiskUnwritable,
+     own_id("disk.unwritable", "it serves no clients, not even reads, and does not vote"), kProblem,
+     "the server is running, but its disk has no space for a single log entry",
+     "free disk space on that machine: remove other files, copies or snapshots. The server then "
+     "resumes automatically",
+     CauseSet(kDiskFull, kDiskLow, kQuorumLost, kQuorumUnseen, kServerWaits, kLeaderChanged,
+              kQuorumThin, kCellAtRisk, kServerLags, kConnectionsRefused)},
     {kDiskFull, own_id("disk.full", "writes fail until there is free space; reads continue"),
      kProblem,
      "the server refuses all writes except deletes: its disk, or the disks of too many members, "
@@ -494,9 +501,12 @@ constexpr CauseRow kRows[] = {
      "check with `df -i`, and delete small files of other programs; `du --inodes` finds them",
      CauseSet(kHistoryShort, kHistoryFailed)},
     {kDiskQuarantine, own_id("disk.quarantine"), kNote,
-     "old damaged-N directories in {dataDir} take {quarantinedBytes}",
-     "move them to another disk, or remove them once no data is missing; the server does not "
-     "use them"},
+     "the damaged-N directories in {dataDir} take {quarantinedBytes}",
+     "the server does not use them. Once no data is missing and no bug report needs them, remove "
+     "them"},
+    {kDiskCompaction, own_id("disk.compaction"), kNote,
+     "the database is mostly free pages, but the disk has no room to compact it",
+     "free {lacksBytes} more; the server then returns {freesBytes} automatically"},
 
     // Leaders and peer connections
     {kMembersChanged, own_id("members.changed"), kNote, "the membership changed to {members}", "",

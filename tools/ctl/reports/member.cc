@@ -135,6 +135,7 @@ void read_status_line(const std::string& line, MemberReport& report) {
     report.last_refused = line;
   }
   report.is_given_up |= line.starts_with("Given up");
+  report.is_wal_full |= line.starts_with("Disk full");
   report.awaits_data |= line.starts_with("No data");
   report.voters_differ |= line.starts_with("Not voting");
 }
@@ -189,6 +190,7 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
     if (report.is_waiting) report.unreachable = "it is running but has no leader";
     if (report.stalled_wal_ms)
       report.unreachable = "it is running, but writes to its WAL have stalled";
+    if (report.is_wal_full) report.unreachable = "it is running, but its disk is full";
     if (report.awaits_data) {
       report.unreachable =
           "it is empty and has beginsEmpty=false, so it waits for a member with data";

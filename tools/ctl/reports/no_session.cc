@@ -12,6 +12,11 @@ Failure no_session(const client::Error& error, const client::Options& options) {
   if (error.failure != client::Failure::kNotSent || !servers) return error;
   const int64_t patience_ms = std::min<int64_t>(options.call_timeout_ms, kPatienceMs);
   for (const MemberReport& report : ask_members(*servers, {patience_ms, options.tls.get()})) {
+    if (report.is_wal_full) {
+      return {ExitCode::kUnreachable,
+              "no server is available: " + report.address +
+                  " cannot serve because its disk is full. Free disk space there"};
+    }
     if (report.is_waiting) {
       return {ExitCode::kUnreachable, "no server is available: " + report.address +
                                           " is running but has no leader, possibly because quorum "

@@ -31,10 +31,6 @@ class ReaderGate {
     const std::lock_guard lock(mutex_);
     return closed_;
   }
-  [[nodiscard]] bool is_empty() const {
-    const std::lock_guard lock(mutex_);
-    return inside_ == 0;
-  }
   void open() {
     const std::lock_guard lock(mutex_);
     closed_ = false;

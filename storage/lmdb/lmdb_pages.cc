@@ -1,4 +1,4 @@
-#include "storage/lmdb_pages.h"
+#include "storage/lmdb/lmdb_pages.h"
 
 #include <algorithm>
 #include <array>

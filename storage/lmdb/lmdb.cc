@@ -1,4 +1,4 @@
-#include "storage/lmdb.h"
+#include "storage/lmdb/lmdb.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -4,7 +4,7 @@
 // Threads: an Environment may be used by any; a write transaction only by the thread that began
 // it, one at a time in the environment; a read transaction by one thread at a time (MDB_NOTLS:
 // it is not bound to a thread, so one thread may hold several). An environment must not cross a
-// fork, and must not be opened twice in one process.
+// fork, and one lock table must not be opened twice in one process.
 //
 // Views returned by get and by cursors point into the map: they live until the transaction ends,
 // in a write transaction until its next change.
