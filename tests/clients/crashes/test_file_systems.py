@@ -115,6 +115,8 @@ class FuseTest(OnOwnFileSystem):
             daemon = subprocess.Popen(['bindfs', '-d', '-o', 'direct_io', backing, self.disk],
                                       stdout=output, stderr=output)
         self.addCleanup(daemon.wait, STOP_DEADLINE)
+        # A mount namespace that another test makes meanwhile keeps the mount, and so the daemon.
+        self.addCleanup(daemon.kill)
         await_that(lambda: self.disk.is_mount() or daemon.poll() is not None, 'bindfs mounts')
         if not self.disk.is_mount():
             self.skipTest(f'FUSE cannot be mounted: {trace.read_text()}')

@@ -319,9 +319,10 @@ TEST_F(FileSizeTest, ACompactionDisturbsNeitherReadersNorWriters) {
 
 TEST_F(FileSizeTest, ACompactionIsWorthNothingIfTheNextStepWouldTakeItsGain) {
   disk_.free = 300 * kMiB;
-  write(put_up_to(10'000));
-  write(put_up_to(10'000));
-  EXPECT_GT(store_->used_bytes(), 20 * kMiB);
+  write(put_up_to(5'000));
+  const size_t live_bytes = store_->used_bytes();
+  write(put_up_to(5'000));
+  EXPECT_GT(store_->used_bytes(), live_bytes + 4 * kMiB);
   EXPECT_FALSE(is_worth_compacting(*store_));
 }
 

@@ -467,8 +467,8 @@ constexpr CauseRow kRows[] = {
      "the server is running, but its disk has no space for a single log entry",
      "free disk space on that machine: remove other files, copies or snapshots. The server then "
      "resumes automatically",
-     CauseSet(kDiskFull, kDiskLow, kQuorumLost, kQuorumUnseen, kServerWaits, kLeaderChanged,
-              kQuorumThin, kCellAtRisk, kServerLags, kConnectionsRefused)},
+     CauseSet(kDiskFull, kDiskLow, kQuorumLost, kServerWaits, kLeaderChanged, kQuorumThin,
+              kCellAtRisk, kServerLags, kConnectionsRefused)},
     {kDiskFull, own_id("disk.full", "writes fail until there is free space; reads continue"),
      kProblem,
      "the server refuses all writes except deletes: its disk, or the disks of too many members, "

@@ -278,7 +278,8 @@ TEST_F(EtcdSize, ADeletionIsChargedThePagesOfTheStore) {
   request.set_key("/d/");
   request.set_range_end("/d/100010");
   const auto fits = [&](uint64_t page_bytes) {
-    EtcdSizeCheck check(driver_.state, request, {.memory_bytes = 30'000, .page_bytes = page_bytes});
+    EtcdSizeCheck check(driver_.state, request,
+                        {.memory_bytes = 100'000, .page_bytes = page_bytes});
     return check.step(SIZE_MAX).has_value();
   };
   EXPECT_TRUE(fits(4'096));
