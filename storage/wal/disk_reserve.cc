@@ -6,8 +6,7 @@ namespace topod::storage {
 
 namespace {
 constexpr const char* kReserveName = "/space-reserve";
-// With so much free space the reserve is not kept up, because each snapshot would hold a copy of
-// it.
+// A disk with this much free space gets no reserve, because each snapshot would keep a copy.
 constexpr uint64_t kPlentyBytes = uint64_t{4} << 30;
 }  // namespace
 

@@ -21,9 +21,9 @@ class DiskReserve {
   // Allocates the reserve if it is spent, or if it is missing or shared on a disk that may fill up.
   // The disk must have twice its size free.
   void renew();
-  // Returns its space to the disk.
+  // Returns the space of the reserve to the disk.
   void spend();
-  // False also on a disk that never had space for a reserve.
+  // A reserve that was never allocated counts as spent only after a call of `spend`.
   [[nodiscard]] bool is_spent() const { return is_spent_; }
 
  private:
