@@ -246,7 +246,7 @@ class TreeStore {
   virtual void switch_generation(uint64_t generation, ReplacedTree replaced) = 0;
   // Returns the tree's free pages to the disk, including those of the changes collected so far.
   using Compacted = std::function<void(const Result<>&)>;
-  virtual void compact(Compacted answer) { answer({}); }
+  virtual void compact(const Compacted& answer) { answer({}); }
   [[nodiscard]] virtual DueCompaction due_compaction() const { return {}; }
   // Where the tree in use lies; empty: not on a disk.
   [[nodiscard]] virtual std::string path() const = 0;

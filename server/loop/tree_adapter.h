@@ -48,7 +48,7 @@ class TreeAdapter final : public TreeStore {
 
   void collect(const state::State& state, const state::Changes& changes) override;
   void switch_generation(uint64_t generation, ReplacedTree replaced) override;
-  void compact(Compacted answer) override { asking_compaction_.push_back(std::move(answer)); }
+  void compact(const Compacted& answer) override { asking_compaction_.push_back(answer); }
   [[nodiscard]] std::string path() const override {
     return storage::tree_path(config_.data_dir, generation_);
   }

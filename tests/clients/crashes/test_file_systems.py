@@ -286,6 +286,20 @@ class FullXfsTest(OnFullFileSystem):
         self.ballast.unlink()
         await_log(self.server, 'compacted the on-disk database')
 
+    def test_a_backup_directory_says_when_it_keeps_free_pages(self):
+        self.mount_image('mkfs.xfs')
+        self.server.data_dir = self.server.folder / 'data'
+        self.server.start()
+        self.ballast = self.disk / 'ballast'
+        self.fill()
+        os.truncate(self.ballast, self.ballast.stat().st_size - (8 << 20))
+        backup = ('backup', '--data-dir', self.server.data_dir)
+        self.assertIn('free pages', run_tool(*backup, self.disk / 'tight').err)
+        run_tool('restore', '--data-dir', self.server.folder / 'restored', self.disk / 'tight')
+        self.ballast.unlink()
+        await_that(lambda: shutil.disk_usage(self.disk).free > 100 << 20, 'the space is free')
+        self.assertNotIn('free pages', run_tool(*backup, self.disk / 'roomy').err)
+
 
 class FullBtrfsTest(OnFullFileSystem):
 
@@ -307,6 +321,25 @@ class FullBtrfsTest(OnFullFileSystem):
         self.assertEqual(self.client.get_data('/0')[0], LARGE)
         with WireClient(self.server) as fresh:
             self.assertEqual(fresh.exchange(records.delete('/0')).err, 0)
+
+    def test_a_quota_refuses_writes_until_it_is_raised(self):
+        """The disk still reports free space, and writes fail with EDQUOT."""
+        self.run_or_skip('btrfs', 'quota', 'enable', self.disk)
+        run('btrfs', 'quota', 'rescan', '-W', self.disk)
+        run('btrfs', 'qgroup', 'limit', '250M', self.disk)
+        written = self.write_until_refused()
+        self.assertGreater(shutil.disk_usage(self.disk).free, 100 << 20)
+        self.assertEqual(self.client.get_data('/kept')[0], b'kept')
+        self.server.restart(graceful=False)
+        with WireClient(self.server) as client:
+            for number in range(written):
+                self.assertEqual(client.get_data(f'/{number}')[0], LARGE)
+            self.assertEqual(client.exchange(records.delete('/0')).err, 0)
+            run('btrfs', 'qgroup', 'limit', 'none', self.disk)
+            await_that(lambda: client.exchange(records.create('/later', LARGE)).err == 0,
+                       'writes are accepted again')
+        self.server.stop()
+        run(topod_binary(), '--verify', '--data-dir', self.server.data_dir)
 
     def restart_with_copied_lock_table(self):
         """A copy-on-write lock.mdb behaves as any does on older kernels."""

@@ -201,9 +201,21 @@ bool await_quorum(const std::string& data_dir) {
   return true;
 }
 
+// A backup needs neither the free pages of the server's file nor the deleted values in them.
+// Without room for the second copy, a large backup is better than none.
+topod::Result<> compact_copy(const std::string& tree_dir, LocalBackup& backup) {
+  auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
+  const auto freed = storage::compact(store);
+  if (!freed && freed.error().kind != Error::kNoSpace) return tl::unexpected(freed.error());
+  if (!freed) backup.missing_room_bytes = storage::bytes_to_compact(store);
+  return storage::posix_file_system().remove(tree_dir + "/" +
+                                             std::string(storage::lmdb::kLockFileName));
+}
+
 // Copies the last checkpoint of a running server. For a stopped server it adds what the log holds.
-topod::Result<DatedTree> copy_data(const BackupSource& source, const std::string& to,
-                                   bool& may_be_stale) {
+topod::Result<DatedTree> copy_data(const BackupSource& source, const BackupTarget& target,
+                                   const std::string& to, LocalBackup& backup) {
+  bool& may_be_stale = backup.may_be_stale;
   const int64_t now_ms = wall_ms();
   const auto verify = [&] { return verify_and_date(to, now_ms, may_be_stale); };
   auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), source.data_dir,
@@ -220,6 +232,7 @@ topod::Result<DatedTree> copy_data(const BackupSource& source, const std::string
   const std::string tree = TRY(storage::current_tree(source.data_dir));
   auto copied = storage::copy_tree(tree, to).and_then(verify);
   if (!copied) return tl::unexpected(explain_failed_copy(copied.error(), tree));
+  if (!target.is_file) TRY(compact_copy(to, backup));
   return copied;
 }
 
@@ -281,16 +294,6 @@ topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, 
   return files.sync_dir(storage::parent_of(file));
 }
 
-// A backup needs neither the free pages of the server's file nor the deleted values in them.
-topod::Result<> compact_tree(const std::string& tree_dir) {
-  auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
-  // Without room for the second copy, a large backup is better than none.
-  const auto freed = storage::compact(store);
-  if (!freed && freed.error().kind != Error::kNoSpace) return tl::unexpected(freed.error());
-  return storage::posix_file_system().remove(tree_dir + "/" +
-                                             std::string(storage::lmdb::kLockFileName));
-}
-
 // Writes a tree into the directory that it is given, and verifies it.
 using TreeMaker = std::function<topod::Result<DatedTree>(const std::string& tree_dir)>;
 
@@ -303,10 +306,7 @@ Result<Manifest> assemble_backup(const BackupTarget& target, const TreeMaker& ma
   TRY(remove_unfinished(unfinished));
   storage::FileSystem& files = storage::posix_file_system();
   TRY(storage::make_dirs(files, unfinished));
-  auto made = make_tree(tree_of(unfinished));
-  if (made && !target.is_file) {
-    made = compact_tree(tree_of(unfinished)).map([&] { return *made; });
-  }
+  const auto made = make_tree(tree_of(unfinished));
   if (!made) {
     // A disk that hangs would hold us, too; the next backup of this name removes what is there.
     if (made.error().kind != Error::kHangs) fs::remove_all(unfinished, error);
@@ -362,7 +362,7 @@ Result<Manifest> check_backup_directory(const std::string& backup) {
 Result<LocalBackup> make_backup(const BackupSource& source, const BackupTarget& target) {
   LocalBackup backup;
   const auto copy = [&](const std::string& to) -> topod::Result<DatedTree> {
-    auto copied = copy_data(source, to, backup.may_be_stale);
+    auto copied = copy_data(source, target, to, backup);
     if (!copied || !backup.may_be_stale) return copied;
     if (!source.require_quorum) {
       if (copied->tree.meta.zxid != Zxid()) return copied;

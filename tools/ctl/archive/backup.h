@@ -56,6 +56,8 @@ struct LocalBackup {
   // by its last change, and is not noted in `backup-times`.
   bool may_be_stale = false;
   std::string recording_error;  // why `backup-times` could not be written; empty if it was
+  // The free disk space that a compaction of the backup needed and did not find; otherwise 0.
+  uint64_t missing_room_bytes = 0;
 };
 
 // Takes the space of the stored tree; for a file, only until that is written.

@@ -125,6 +125,13 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
                  backup.manifest.time +
                  ". Prefer a member with a quorum, or else the backup with the highest zxid");
   }
+  if (backup.missing_room_bytes > 0) {
+    context.warn(
+        "the backup is complete, but it includes the database's free pages, which may "
+        "hold deleted values. Dropping them needs another " +
+        size_text(backup.missing_room_bytes) + " on the disk of " + target.path +
+        ". Repeat the backup with more free space, or back up to a " + kBackupFileSuffix + " file");
+  }
   if (!backup.recording_error.empty()) {
     context.warn(
         "the backup is complete, but its time cannot be recorded: " + backup.recording_error +
