@@ -554,7 +554,9 @@ void Replica::tick(Moment now) {
   tenants_.recount_watches([this](ConnectionId id) {
     return clients_.watches().memory_bytes_of(id) + etcd_.watches().memory_bytes_of(id);
   });
-  if (zab_.membership().is_alone()) return;
+  // A single server is its own quorum, unless it has started without space for its WAL.
+  const bool awaits_space = !serving() && zab_.disk_space() == zab::DiskSpace::kNone;
+  if (zab_.membership().is_alone() && !awaits_space) return;
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
   const bool is_unconfirmed =
       zab_.membership().applied().is_unconfirmed() && !MUTANT(TakeoverTailIsRead);

@@ -249,7 +249,7 @@ for disk_name, row in FULL_DISKS.items():
 
 class FullXfsTest(OnFullFileSystem):
 
-    def test_a_copy_without_any_reserve_starts_and_serves_once_there_is_space(self):
+    def start_without_any_reserve(self):
         self.start_on('xfs')
         self.server.kill()
         self.copy_data()
@@ -258,6 +258,9 @@ class FullXfsTest(OnFullFileSystem):
         self.server.launch()
         await_log(self.server, 'waiting for disk space')
         self.server.await_start()
+
+    def test_a_copy_without_any_reserve_starts_and_serves_once_there_is_space(self):
+        self.start_without_any_reserve()
         self.assertEqual(four_letter(self.server, 'ruok'), 'imok')
         tool = ('--servers', self.server.address, '--request-timeout', '1s')
         self.assertIn('its disk is full', run_tool(*tool, 'get', '/kept', code=3).err)
@@ -269,6 +272,23 @@ class FullXfsTest(OnFullFileSystem):
         with WireClient(self.server) as client:
             self.assertEqual(client.get_data('/kept')[0], b'kept')
             client.set_data('/kept', b'again')
+
+    def test_read_only_mode_needs_no_space(self):
+        self.server.config['readonlymode.enabled'] = 'true'
+        self.start_without_any_reserve()
+        await_that(lambda: four_letter(self.server, 'isro') == 'ro', 'read-only mode begins')
+        with WireClient(self.server, read_only=True) as reader:
+            self.assertEqual(reader.get_data('/kept')[0], b'kept')
+            self.assertEqual(reader.exchange(records.create('/b')).err, Err.NOT_READ_ONLY)
+        said = run_tool('--servers', self.server.address, '--request-timeout', '1s', 'doctor',
+                        code=7).out
+        self.assertIn('are full', said.splitlines()[0])
+        self.assertNotIn('start enough members', said)
+        self.ballast.unlink()
+        await_log(self.server, 'disk space is available again')
+        with WireClient(self.server) as client:
+            client.set_data('/kept', b'again')
+        self.assertEqual(four_letter(self.server, 'isro'), 'rw')
 
     def test_doctor_says_what_a_compaction_lacks(self):
         self.server.config['logRetainBytes'] = 0

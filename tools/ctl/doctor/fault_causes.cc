@@ -65,6 +65,8 @@ constexpr CauseSet kOfSlowDisk(kServerWaits, kLeaderChanged, kQuorumThin, kCellA
                                kMembersFar, kRequestsSlow);
 constexpr CauseSet kOfFullDisk(kWritesRefused, kDiskLow, kServerWaits, kLeaderChanged, kQuorumThin,
                                kCellAtRisk, kServerLags, kConnectionsRefused);
+constexpr CauseSet kOfFullWal(kWritesRefused, kDiskLow, kQuorumLost, kServerWaits, kLeaderChanged,
+                              kQuorumThin, kCellAtRisk, kServerLags, kConnectionsRefused);
 constexpr CauseSet kOfRefusal(kMembersRefuse, kQuorumLost, kQuorumUnseen, kServerCutOff,
                               kServerWaits, kLinkLost, kLeaderChanged, kQuorumThin, kCellAtRisk);
 constexpr CauseSet kOfEndedKeys(kMembersRefuse, kServerCutOff, kServerWaits, kLinkLost, kQuorumThin,
@@ -462,9 +464,8 @@ constexpr CauseRow kRows[] = {
      kFreeMemory},
 
     // Disks
-    {kDiskUnwritable,
-     own_id("disk.unwritable", "it serves no clients, not even reads, and does not vote"), kProblem,
-     "the server is running, but its disk has no space for a single log entry",
+    {kDiskUnwritable, own_id("disk.unwritable", "the server accepts no sessions and does not vote"),
+     kProblem, "the server is running, but its disk has no space for a single log entry",
      "free disk space on that machine: remove other files, copies or snapshots. The server then "
      "resumes automatically",
      CauseSet(kDiskFull, kDiskLow, kQuorumLost, kServerWaits, kLeaderChanged, kQuorumThin,
@@ -478,7 +479,7 @@ constexpr CauseRow kRows[] = {
      "the server refuses writes and new sessions: its disk, or the disks of too many members, are "
      "full",
      "free disk space (`topoctl status` shows each member's); writes resume automatically",
-     kOfFullDisk},
+     kOfFullWal},
     {kDiskFullRecorded, same_id(kDiskFull), kProblem, "the disk was full", kMakeSpace, kOfFullDisk},
     {kDiskSlow, own_id("disk.slow", "writes are slow whenever the quorum depends on this server"),
      kProblem, "the disk was slow: an fsync took up to {flushMs}", kOwnDisk, kOfSlowDisk},

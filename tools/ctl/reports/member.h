@@ -86,7 +86,7 @@ struct MemberReport {
   int64_t lag_ms = 0;
   std::optional<int64_t> lag_transactions;
   std::optional<int64_t> stalled_wal_ms;  // The pending fsync has taken this long, over a second.
-  bool is_wal_full = false;  // It does not serve, and its disk has no space for a log entry.
+  bool is_wal_full = false;  // The server is not serving, and its WAL has no space for an entry.
   std::vector<PeerReport> peers;
   std::string last_refused;    // the line about the last peer that it refused, only for display
   bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
