@@ -6,7 +6,7 @@ namespace topod::storage {
 
 namespace {
 constexpr const char* kReserveName = "/space-reserve";
-// A disk with this much free space gets no reserve, because each snapshot would keep a copy.
+// Above this much free space, the reserve is not renewed, because each snapshot would keep a copy.
 constexpr uint64_t kPlentyBytes = uint64_t{4} << 30;
 }  // namespace
 

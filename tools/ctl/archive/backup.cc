@@ -215,20 +215,19 @@ topod::Result<> compact_copy(const std::string& tree_dir, LocalBackup& backup) {
 // Copies the last checkpoint of a running server. For a stopped server it adds what the log holds.
 topod::Result<DatedTree> copy_data(const BackupSource& source, const BackupTarget& target,
                                    const std::string& to, LocalBackup& backup) {
-  bool& may_be_stale = backup.may_be_stale;
   const int64_t now_ms = wall_ms();
-  const auto verify = [&] { return verify_and_date(to, now_ms, may_be_stale); };
+  const auto verify = [&] { return verify_and_date(to, now_ms, backup.may_be_stale); };
   auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), source.data_dir,
                                                  source.log_dir);
   if (stopped) {
     const auto is_only_voter = recovery::write_stopped_tree(std::move(*stopped), to,
                                                             source.discard_damaged, source.log_dir);
     if (!is_only_voter) return topod::failure(is_only_voter.error().what);
-    may_be_stale = !*is_only_voter;
+    backup.may_be_stale = !*is_only_voter;
     return verify();
   }
   if (stopped.error().kind != Error::kLocked) return tl::unexpected(stopped.error());
-  may_be_stale = !await_quorum(source.data_dir);
+  backup.may_be_stale = !await_quorum(source.data_dir);
   const std::string tree = TRY(storage::current_tree(source.data_dir));
   auto copied = storage::copy_tree(tree, to).and_then(verify);
   if (!copied) return tl::unexpected(explain_failed_copy(copied.error(), tree));
