@@ -57,6 +57,7 @@ void DiskMonitor::free_log(bool is_tree_full, int64_t now_ms) {
   const bool tree_needs_it = is_tree_full && facts_.share_a_disk;
   if (!tree_needs_it && !log_.is_full()) return;
   const storage::LogPosition keep = std::max(facts_.replayed_from, tree_.durable_position());
+  if (log_.is_full()) tree_.request_checkpoint_after(keep.segment);
   if (keep.segment == kept_.segment && now_ms - freed_ms_ < kFreeAgainMs) return;
   kept_ = keep;
   freed_ms_ = now_ms;

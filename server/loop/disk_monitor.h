@@ -2,7 +2,8 @@
 //
 // Log segments are freed only after a checkpoint, so a full disk under the stored tree stops writes
 // just as a full disk under the log does. If both share a disk, the log therefore shrinks to what a
-// restart needs.
+// restart needs. A log without a next segment gets a checkpoint at once, because a fast writer
+// would use up the reserve before the next regular one.
 //
 // Deleted files can still be written, but are gone after a restart. If the data files have been
 // deleted, writes are refused as on a full disk.

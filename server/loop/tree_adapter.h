@@ -103,6 +103,10 @@ class TreeAdapter final : public TreeStore {
   // Makes the next checkpoint due at once. Returns the zxid from which on `store` holds every
   // change that was collected up to `applied`.
   [[nodiscard]] Zxid request_checkpoint(Zxid applied);
+  // Makes a checkpoint due at once if it would let a restart begin after this WAL segment.
+  void request_checkpoint_after(uint64_t segment) {
+    is_requested_ |= !busy_ && position_.segment > segment;
+  }
   // `store` is about to be replaced, and may belong to an earlier generation.
   [[nodiscard]] bool is_replacing() const { return replacements_ > 0; }
   // A checkpoint is under way.

@@ -275,6 +275,21 @@ class OneServerTest(unittest.TestCase):
                 return not has_history('base')
             await_that(has_yielded, 'the history is removed')
 
+    def test_a_wal_without_a_next_segment_does_not_wait_for_the_checkpoint_interval(self):
+        def segments():
+            return sorted((self.disk.folder / 'wal').glob('*.seg'))
+
+        self.server.config['checkpointIntervalMs'] = 3_600_000
+        self.server.restart()
+        await_that(lambda: len(segments()) == 2, 'the second segment is prepared')
+        first = segments()[0]
+        with WireClient(self.server) as client:
+            client.create('/large', b'')
+            self.disk.fill()
+            for _ in range(first.stat().st_size // len(DATA) + 2):
+                client.set_data('/large', DATA)
+            await_that(lambda: not first.exists(), 'the first segment is reused')
+
     def ready(self):
         try:
             with urllib.request.urlopen(f'http://{LOOPBACK}:{self.admin_port}/readyz') as answer:
