@@ -33,9 +33,10 @@ struct EmptyRequest {
 // These records describe no change of a znode. A visitor of writes takes them with one overload,
 // and has another for each remaining record, so it does not compile while it lacks a new write.
 template <class Record>
-concept ChangesNoZnode = std::same_as<Record, PathWatchRequest> ||
-    std::same_as<Record, PathModeRequest> || std::derived_from<Record, PathRequest> ||
-    std::same_as<Record, AuthRequest> || std::same_as<Record, EmptyRequest>;
+concept ChangesNoZnode =
+    std::same_as<Record, PathWatchRequest> || std::same_as<Record, PathModeRequest> ||
+    std::derived_from<Record, PathRequest> || std::same_as<Record, AuthRequest> ||
+    std::same_as<Record, EmptyRequest>;
 
 // Returns the path of a record, or null if it has none.
 template <class Record>

@@ -77,7 +77,7 @@ Result<> AtomicFile::open() {
     return file_->set_owner(*options_.owner);
   }
   if (options_.use != FileUse::kOutput) return create_draft(OpenFlags().mode);
-  struct stat old {};
+  struct stat old{};
   if (::lstat(path_.c_str(), &old) != 0) return create_draft(0666);
   if (S_ISREG(old.st_mode)) return create_draft(0600).map([&] { inherit_owner(*file_, old); });
   in_place_.open(path_, std::ios::binary);

@@ -71,7 +71,7 @@ bool has_holes(const struct stat& status) { return status.st_blocks * S_BLKSIZE 
 
 // The magic number of the file system that holds this file; 0 if there is no such file yet.
 uint32_t file_system_type(const std::string& path) {
-  struct statfs disk {};
+  struct statfs disk{};
   return ::statfs(path.c_str(), &disk) == 0 ? static_cast<uint32_t>(disk.f_type) : 0;
 }
 
@@ -84,7 +84,7 @@ bool honours_dsync(uint32_t type) {
 // The alignment that direct I/O on this file needs, and at least kDirectAlignBytes.
 size_t direct_alignment(int descriptor) {
 #ifdef STATX_DIOALIGN
-  struct statx file {};
+  struct statx file{};
   if (::statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &file) == 0 &&
       (file.stx_mask & STATX_DIOALIGN) != 0) {
     return std::max<size_t>({file.stx_dio_offset_align, file.stx_dio_mem_align, kDirectAlignBytes});
@@ -92,7 +92,7 @@ size_t direct_alignment(int descriptor) {
 #endif
   // Kernels before 6.1 and some file systems do not report it. A block is never smaller than a
   // sector. Network file systems report their transfer size here, and need no alignment.
-  struct statfs disk {};
+  struct statfs disk{};
   if (::fstatfs(descriptor, &disk) != 0) return kDirectAlignBytes;
   const auto block = static_cast<size_t>(disk.f_bsize);
   const bool is_block = std::has_single_bit(block) && block <= kMaxBlockBytes;
@@ -125,7 +125,7 @@ class PosixFile final : public File {
   }
 
   [[nodiscard]] bool owns_blocks() const override {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(descriptor_.get(), &status) == 0 && has_holes(status)) return false;
     // A snapshot or a copy shares all extents, so the first one tells.
     alignas(fiemap) std::array<std::byte, sizeof(fiemap) + sizeof(fiemap_extent)> memory{};
@@ -146,7 +146,7 @@ class PosixFile final : public File {
 
   Result<> set_owner(const FileOwner& owner) override {
     const int fd = descriptor_.get();
-    struct stat now {};
+    struct stat now{};
     if (::fstat(fd, &now) != 0) return io_failure("stat", path_);
     // The system call filters of the systemd units forbid fchown, even if it changes nothing.
     const bool keeps_ids = (owner.user == FileOwner().user || owner.user == now.st_uid) &&
@@ -159,13 +159,13 @@ class PosixFile final : public File {
   }
 
   Result<uint64_t> size() override {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(descriptor_.get(), &status) != 0) return io_failure("stat", path_);
     return static_cast<uint64_t>(status.st_size);
   }
 
   Result<> allocate(uint64_t size, bool is_written_next) override {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(descriptor_.get(), &status) != 0) return io_failure("stat", path_);
     const auto present = static_cast<uint64_t>(status.st_size);
     // XFS and others want as much free space as they are asked for, though the file has it already.
@@ -348,7 +348,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Result<bool> exists(const std::string& path) override {
-    struct stat status {};
+    struct stat status{};
     if (::stat(path.c_str(), &status) == 0) return true;
     if (errno == ENOENT) return false;
     return io_failure("stat", path);
@@ -380,7 +380,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Result<uint64_t> free_bytes(const std::string& dir) override {
-    struct statvfs status {};
+    struct statvfs status{};
     if (::statvfs(dir.c_str(), &status) != 0) return io_failure("statvfs", dir);
     if (status.f_blocks == 0) return uint64_t{INT64_MAX};  // For example, ramfs has no size.
     return static_cast<uint64_t>(status.f_bavail) * status.f_frsize;

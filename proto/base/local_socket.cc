@@ -44,7 +44,7 @@ tl::expected<int, int> connect_locally(const std::string& path) {
 }
 
 tl::expected<int, int> listen_locally(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (lstat(path.c_str(), &found) == 0 && S_ISSOCK(found.st_mode)) unlink(path.c_str());
   // Nobody can connect before it listens.
   return local_socket(path, [&](int made, const sockaddr* address, socklen_t size) {

@@ -170,7 +170,7 @@ std::string client_address_of(const config::Config& config, const state::Configu
 }
 
 std::vector<std::string> addresses_of(const state::ConfiguredMember& member,
-                                      uint16_t state::PeerAddress::*port) {
+                                      uint16_t state::PeerAddress::* port) {
   std::vector<std::string> addresses;
   addresses.reserve(member.addresses.size());
   for (const state::PeerAddress& address : member.addresses) {

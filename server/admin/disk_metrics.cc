@@ -10,7 +10,7 @@ using prometheus::MetricType;
 namespace {
 
 void add_space(const MachineStats& machine, MetricFamilies& families) {
-  const auto add = [&](const char* name, const char* help, int64_t system::DiskSize::*bytes) {
+  const auto add = [&](const char* name, const char* help, int64_t system::DiskSize::* bytes) {
     families.family(name, MetricType::Gauge, help);
     const auto add_disk = [&](const char* directory, const std::optional<system::DiskSize>& disk) {
       if (disk) families.add(static_cast<double>(*disk.*bytes), {{"directory", directory}});

@@ -37,7 +37,7 @@ void add_summary(const Summary& summary, const Histogram& recent, MetricFamilies
 }
 
 void add_traffic(const MetricsView& view, const char* name, const char* help,
-                 Histogram NamespaceMetrics::*bytes, MetricFamilies& families) {
+                 Histogram NamespaceMetrics::* bytes, MetricFamilies& families) {
   families.family(name, MetricType::Summary, help);
   for (const auto& [key, one] : view.by_namespace) {
     const Histogram& all = one.*bytes;

@@ -34,7 +34,7 @@ bool is_open_to_others(const std::string& path) {
 }
 
 FileMark mark_of(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (path.empty() || ::stat(path.c_str(), &status) != 0) return {};
   constexpr int64_t kNsPerS = 1'000'000'000;
   // A file that was refused because others could read it may be good now.

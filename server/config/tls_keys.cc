@@ -52,7 +52,7 @@ constexpr IgnoredKey kIgnoredPortKeys[] = {
 struct Family {
   std::string_view prefix;
   std::span<const AppliedKey> keys;
-  TlsOptions Config::*port;
+  TlsOptions Config::* port;
 };
 
 constexpr std::string_view kClients = "ssl.";

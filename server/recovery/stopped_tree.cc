@@ -97,7 +97,9 @@ Result<bool> write_stopped_tree(storage::DataDir stopped, const std::string& to,
                                 bool without_damaged, const std::string& said_log_dir) {
   const auto data = TRY(read_stopped(stopped, without_damaged, said_log_dir));
   const auto meta = checkpoint_meta(data.tree.state, data.promises, stopped.identity(), {});
-  { const storage::DataDir released = std::move(stopped); }
+  {
+    const storage::DataDir released = std::move(stopped);
+  }
   TRY(create_stored_tree(to, {.map_bytes = storage::kToolMapBytes}, data.tree.state, meta));
   return is_only_voter(meta.server, data.tree.state, data.promises.founding);
 }

@@ -34,7 +34,7 @@ void print_in_handler(std::string_view text) {
 }
 
 bool watched_disk_is_full() {
-  struct statfs disk {};
+  struct statfs disk{};
   return statfs(watched_dir.data(), &disk) == 0 &&
          disk.f_bavail * static_cast<uint64_t>(disk.f_bsize) < kFullDiskBytes;
 }
@@ -84,7 +84,7 @@ void on_bus_error(int number, siginfo_t* info, void* /*context*/) {
 void handle_bus_errors(const std::string& data_dir) {
   data_dir.copy(watched_dir.data(), watched_dir.size() - 1);
   memory_page_bytes = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_sigaction = on_bus_error;
   action.sa_flags = SA_SIGINFO;
   sigaction(SIGBUS, &action, nullptr);

@@ -34,7 +34,7 @@ void trace_crashes() {
   void* frame = nullptr;
   backtrace(&frame, 1);  // The first call allocates memory, which a signal handler must not do.
   for (const int signal : {SIGSEGV, SIGABRT, SIGILL, SIGFPE}) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
     action.sa_handler = print_trace;
     action.sa_flags = static_cast<int>(SA_RESETHAND);

@@ -30,7 +30,7 @@ void check_access(const std::string& path, int mode, std::string& error) {
 }
 
 std::optional<DiskSize> disk_size(const std::string& directory, std::string& error) {
-  struct statvfs space {};
+  struct statvfs space{};
   if (statvfs(directory.c_str(), &space) != 0) {
     keep_errno("measure the free space of", directory, error);
     return std::nullopt;
@@ -93,7 +93,7 @@ uint64_t damaged_bytes_in(const std::string& directory, const std::string& prefi
 
 // Returns the first line of a file: an empty one if the file is missing, and none after an error.
 std::optional<std::string> read_backup_note(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0 && errno != ENOENT) return std::nullopt;
   if (!S_ISREG(status.st_mode)) return "";
   std::ifstream file(path);
@@ -113,7 +113,7 @@ bool is_missing(const std::string& path) {
 uint64_t count_open_files() {
   constexpr const char* kDescriptors = "/proc/self/fd";
   // Since Linux 6.2 the size is the count, which saves listing thousands of connections.
-  struct stat status {};
+  struct stat status{};
   if (stat(kDescriptors, &status) == 0 && status.st_size > 0) {
     return static_cast<uint64_t>(status.st_size);
   }

@@ -87,9 +87,11 @@ bool Membership::is_alone() const {
   const std::vector<Quorum>& all = in_force().all();
   const size_t named = has_configuration() ? applied_.members.size() : config_.members.size();
   return named < 2 && own_vote_ != OwnVote::kRevoked &&
-         std::all_of(all.begin(), all.end(), [&](const Quorum& quorum) {
-           return quorum.voters().size() == 1 && quorum.is_voter(config_.self);
-         });
+         std::all_of(
+             all.begin(), all.end(),
+             [&](const Quorum& quorum) {
+               return quorum.voters().size() == 1 && quorum.is_voter(config_.self);
+             });
 }
 
 bool Membership::has_founders() const {

@@ -242,8 +242,8 @@ uint64_t Environment::last_commit() const {
 
 bool Environment::is_at(const std::string& path) const {
   int file = -1;
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   return mdb_env_get_fd(env_.get(), &file) == MDB_SUCCESS && fstat(file, &opened) == 0 &&
          stat(path.c_str(), &named) == 0 && opened.st_dev == named.st_dev &&
          opened.st_ino == named.st_ino;

@@ -9,7 +9,7 @@ namespace {
 
 struct Named {
   std::string_view name;
-  int Options::*value;
+  int Options::* value;
   const char* meaning;
 };
 constexpr Named kNamed[] = {

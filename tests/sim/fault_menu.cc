@@ -11,7 +11,7 @@ namespace {
 
 struct Family {
   const char* name;
-  bool FaultMenu::*flag;
+  bool FaultMenu::* flag;
 };
 constexpr std::array<Family, 45> kFamilies = {{
     {"crashes", &FaultMenu::crashes},

@@ -108,7 +108,7 @@ int main(int argc, char** argv) {
   // A folder in memory: every member writes a checkpoint in every second of its world. Containers
   // may have too little of it, and a world would find its disks full.
   constexpr uint64_t kBytesPerProcess = 64 << 20;
-  struct statvfs memory {};
+  struct statvfs memory{};
   const bool has_room = ::statvfs("/dev/shm", &memory) == 0 &&
                         memory.f_bavail * memory.f_frsize >=
                             kBytesPerProcess * std::max(std::thread::hardware_concurrency(), 1U);

@@ -23,7 +23,7 @@ void take(int signal) {
 }  // namespace
 
 void end_early_at_signals() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = take;
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);

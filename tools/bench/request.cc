@@ -83,21 +83,18 @@ std::string numbered_path(std::string_view prefix, uint64_t number) {
 }
 
 Request make_get_data(std::string_view path, bool watch) {
-  return make_request(OpCode::kGetData, [&](JuteWriter& out) {
-    PathWatchRequest{path, watch}.write(out);
-  });
+  return make_request(OpCode::kGetData,
+                      [&](JuteWriter& out) { PathWatchRequest{path, watch}.write(out); });
 }
 
 Request make_set_data(std::string_view path, std::string_view data) {
-  return make_request(OpCode::kSetData, [&](JuteWriter& out) {
-    SetDataRequest{path, data, kAnyVersion}.write(out);
-  });
+  return make_request(OpCode::kSetData,
+                      [&](JuteWriter& out) { SetDataRequest{path, data, kAnyVersion}.write(out); });
 }
 
 Request make_get_children(std::string_view path) {
-  return make_request(OpCode::kGetChildren, [&](JuteWriter& out) {
-    PathWatchRequest{path, false}.write(out);
-  });
+  return make_request(OpCode::kGetChildren,
+                      [&](JuteWriter& out) { PathWatchRequest{path, false}.write(out); });
 }
 
 Request make_create(std::string_view path, std::string_view data, CreateMode mode) {
@@ -106,9 +103,8 @@ Request make_create(std::string_view path, std::string_view data, CreateMode mod
 }
 
 Request make_delete(std::string_view path) {
-  return make_request(OpCode::kDelete, [&](JuteWriter& out) {
-    PathVersionRequest{path, kAnyVersion}.write(out);
-  });
+  return make_request(OpCode::kDelete,
+                      [&](JuteWriter& out) { PathVersionRequest{path, kAnyVersion}.write(out); });
 }
 
 Request make_bare(OpCode op) {

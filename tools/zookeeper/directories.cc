@@ -64,7 +64,7 @@ Directories::Directories(const std::string& data_dir, const std::string& log_dir
     : snapshots_(data_dir + "/" + std::string(kVersionFolder)),
       logs_((log_dir.empty() ? data_dir : log_dir) + "/" + std::string(kVersionFolder)),
       owner_{geteuid(), getegid(), 0644} {
-  struct stat found {};
+  struct stat found{};
   if (stat(snapshots_.c_str(), &found) != 0 && stat(data_dir.c_str(), &found) != 0) return;
   owner_.mode = found.st_mode & 0666;
   if (geteuid() == 0) owner_ = {found.st_uid, found.st_gid, owner_.mode};

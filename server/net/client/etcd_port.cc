@@ -59,9 +59,8 @@ bool EtcdPort::scrape(const replica::EtcdStream& stream, const std::vector<state
 }
 
 void EtcdPort::refuse_later(const replica::EtcdStream& stream, replica::EtcdStatus status) {
-  asio::post(io_, [this, stream, end = std::move(status)] {
-    answer_etcd({stream, std::nullopt, end});
-  });
+  asio::post(io_,
+             [this, stream, end = std::move(status)] { answer_etcd({stream, std::nullopt, end}); });
 }
 
 void EtcdPort::note_too_large(const EtcdConnection& connection) {

@@ -88,7 +88,7 @@ TEST(Config, WhatOpensSomethingUpIsOnOnlyWhereZooKeeperHasItOn) {
     const char* key;
     const char* on;
     const char* off;
-    bool Config::*place;
+    bool Config::* place;
   };
   for (const Switch& one :
        {Switch{"skipACL", "yes", "true", &Config::skip_acl},

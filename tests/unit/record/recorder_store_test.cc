@@ -116,7 +116,7 @@ TEST_F(RecordTest, AFullFileBecomesTheOldOneAndHasItsSpaceInAdvance) {
   std::erase(both, ' ');
   EXPECT_GT(both.size(), kBytes);
   EXPECT_TRUE(all.ends_with(both));
-  struct stat status {};
+  struct stat status{};
   ASSERT_EQ(stat((folder_ / "record").c_str(), &status), 0);
   EXPECT_EQ(status.st_mode & 0007, 0U);
   if (!storage::reserve(folder_ / "record.old", 1)) GTEST_SKIP() << "no space in advance here";

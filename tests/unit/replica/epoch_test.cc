@@ -15,7 +15,7 @@ constexpr int64_t kCounterLimit = kZxidCounterMax / 2;
 // Half a million million transactions cannot be waited for: the only way to this counter is around
 // the access rules, which do not hold for the arguments of an explicit instantiation.
 int64_t& counter_of_epoch(zab::Leader& leader);
-template <int64_t zab::Leader::*kCounter>
+template <int64_t zab::Leader::* kCounter>
 struct Opened {
   friend int64_t& counter_of_epoch(zab::Leader& leader) { return leader.*kCounter; }
 };

@@ -90,7 +90,7 @@ TEST_F(FileTest, AllocatedSpaceReadsAsZeros) {
   constexpr uint64_t kLong = 3 << 20;
   std::filesystem::resize_file(dir_ + "/a", kLong);
   ASSERT_TRUE(file->allocate(kLong + 1).has_value());
-  struct stat status {};
+  struct stat status{};
   ASSERT_EQ(::stat((dir_ + "/a").c_str(), &status), 0);
   EXPECT_GE(static_cast<uint64_t>(status.st_blocks) * 512, kLong);
   EXPECT_EQ(status.st_size, kLong + 1);

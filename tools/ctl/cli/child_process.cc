@@ -122,7 +122,7 @@ bool is_typed(const siginfo_t& signal) {
 
 // As nohup arranges it for a hangup, and a script for ^C of what it starts in the background.
 bool is_ignored(int signal) {
-  struct sigaction action {};
+  struct sigaction action{};
   return sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 

@@ -137,7 +137,7 @@ std::string why_not_own_address(const std::string& host) {
 std::string usual_topod_config() {
   for (const char* file : {"/run/topod/topod.cfg", "/var/lib/topod/topod.cfg"}) {
     // Outside a container the server can write there, and must not tell root what to do.
-    struct stat found {};
+    struct stat found{};
     if (lstat(file, &found) == 0 && S_ISREG(found.st_mode) && found.st_uid == geteuid())
       return file;
   }

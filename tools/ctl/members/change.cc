@@ -52,7 +52,7 @@ Result<bool> take_cell(const std::string& text, Members& members) {
 // Where clients connect, if the new line does not say it: on the new host, if it was on the old
 // one.
 void keep_port(const state::ConfiguredMember& before, state::ConfiguredMember& after,
-               std::optional<HostPort> state::ConfiguredMember::*clients) {
+               std::optional<HostPort> state::ConfiguredMember::* clients) {
   if (after.*clients || !(before.*clients)) return;
   after.*clients = before.*clients;
   std::string& host = (after.*clients)->host;

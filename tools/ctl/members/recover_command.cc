@@ -124,7 +124,7 @@ Result<void> check(const recovery::ForcedRecovery& survivor, const std::vector<u
 
 // What root has made belongs to whom the directory belongs to.
 void give_to_owner(const std::string& folder) {
-  struct stat owner {};
+  struct stat owner{};
   if (geteuid() != 0 || stat(folder.c_str(), &owner) != 0) return;
   std::error_code error;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder, error)) {

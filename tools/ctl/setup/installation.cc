@@ -28,7 +28,7 @@ tl::unexpected<Failure> not_written(const std::string& path, int error) {
 }  // namespace
 
 FileOwner owner_of(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (stat(path.c_str(), &found) != 0) return {};
   return {found.st_uid, found.st_gid, found.st_mode & 0777};
 }

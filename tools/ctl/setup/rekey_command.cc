@@ -427,7 +427,7 @@ Result<void> must_own_secrets(const config::Config& settings) {
   for (const std::string& path : {settings.peer_secret_file, settings.peer_secret_next_file,
                                   settings.client_tls.authority_file}) {
     if (path.empty()) continue;
-    struct statvfs mount {};
+    struct statvfs mount{};
     const bool is_read_only = statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
     if (!is_read_only && access(storage::parent_of(path).c_str(), W_OK) == 0) continue;
     const std::string why =

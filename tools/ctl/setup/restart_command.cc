@@ -96,8 +96,7 @@ Result<void> must_keep_wal(const config::Config& settings) {
 }
 
 std::vector<MemberReport> ask_members_once(const Servers& servers) {
-  return poll_members(
-      servers, 0, [](const auto&) { return true; }, Answers::kFresh);
+  return poll_members(servers, 0, [](const auto&) { return true; }, Answers::kFresh);
 }
 
 // Takes the lock and checks the members again. Returns why this member must wait, if it must.

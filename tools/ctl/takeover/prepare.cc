@@ -34,7 +34,7 @@ constexpr int64_t kFixedPauseMs = 1'500;
 constexpr double kPausePerConversion = 1.5;
 
 dev_t device_of(std::string path) {
-  struct stat found {};
+  struct stat found{};
   while (stat(path.c_str(), &found) != 0 && path != "/") path = storage::parent_of(path);
   return found.st_dev;
 }

@@ -19,7 +19,7 @@ struct Measure {
   std::string_view name;  // on the command line
   std::string_view heading;
   std::string_view json_key;
-  int64_t doctor::ClientUse::*metric;
+  int64_t doctor::ClientUse::* metric;
   bool is_rate;
 };
 inline constexpr std::array<Measure, 9> kMeasures = {{

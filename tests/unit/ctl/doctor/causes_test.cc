@@ -138,9 +138,7 @@ TEST(Causes, WhatTwoCausesCouldExplainGoesWithTheOneThatHadMoreOfItsTime) {
   };
   const auto found = judged(
       10,
-      [](int64_t ago) {
-        return ago == 2 ? Json{{"write", {9, 9'800, 9'800}}} : Json::object();
-      },
+      [](int64_t ago) { return ago == 2 ? Json{{"write", {9, 9'800, 9'800}}} : Json::object(); },
       at(115) + R"(,"event":"paused","ms":1100,"text":"a"})" + "\n" + at(70) +
           R"(,"event":"flush.slow","ms":9000,"text":"b"})");
   ASSERT_THAT(troubles(found), ElementsAre("disk.slow", "server.paused"));
@@ -324,8 +322,7 @@ TEST(Causes, TheRecordAloneDistinguishesAMountFromDeletedData) {
     Json event = {{"t", kJudgedMs - 1'000}, {"event", "damage"}, {"missing", "wal"}, {"text", "a"}};
     event.update(fields);
     std::vector<Cause> causes;
-    for (const Finding& finding : judged(
-             3, [](int64_t) { return Json::object(); }, event.dump())) {
+    for (const Finding& finding : judged(3, [](int64_t) { return Json::object(); }, event.dump())) {
       if (finding.severity < Finding::Severity::kNote) causes.push_back(finding.cause);
     }
     return causes;
@@ -347,8 +344,7 @@ TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
       event.update({{"event", "link.made"}, {"t", kJudgedMs - ago * 16'000 + 100}});
       events += event.dump() + "\n";
     }
-    return troubles(as_of_now(judged(
-        3, [](int64_t) { return Json::object(); }, events)));
+    return troubles(as_of_now(judged(3, [](int64_t) { return Json::object(); }, events)));
   };
   EXPECT_THAT(with(1, {{"silentMs", 15'000}}), IsEmpty());
   EXPECT_THAT(with(2, {{"silentMs", 15'000}}), ElementsAre("link.unstable"));
