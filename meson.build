@@ -3,8 +3,6 @@ project('topod', 'cpp', 'c',
   meson_version : '>=1.0.1',
   license : 'Apache-2.0',
   default_options : [
-    'cpp_std=c++20',
-    'c_std=c11',
     'warning_level=3',
     'buildtype=debugoptimized',
     'b_ndebug=false',
@@ -15,6 +13,13 @@ project('topod', 'cpp', 'c',
   ])
 
 cpp = meson.get_compiler('cpp')
+if not cpp.version().version_compare({'gcc' : '>=16', 'clang' : '>=22'}.get(cpp.get_id(), '<0'))
+  error('@0@ @1@ cannot build topod: install GCC 16 or later, and name it in CXX and CC'.format(
+    cpp.get_id(), cpp.version()))
+endif
+# The Meson of Debian 12 does not know these values of cpp_std and c_std.
+add_project_arguments('-std=c++23', language : 'cpp')
+add_project_arguments('-std=c23', language : 'c')
 add_project_arguments(
   cpp.get_supported_arguments('-Wconversion', '-Wshadow', '-fno-omit-frame-pointer',
     # Meson compiles static libraries with -fPIC, under which GCC would inline no global function.
@@ -37,6 +42,12 @@ if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize')
 endif
 add_project_link_arguments('-Wl,-z,relro,-z,now', '-Wl,--build-id', language : 'cpp')
 
+# A libstdc++ that was built for an old glibc, as on conda-forge, would time condition variables by
+# the wall clock. A step of that clock would then delay the background threads.
+if cpp.get_define('_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT', prefix : '#include <version>') == ''
+  add_project_arguments('-D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1', language : 'cpp')
+endif
+
 asio_args = [
   '-DASIO_STANDALONE', '-DASIO_NO_DEPRECATED',
   # Else it depends on the order of the includes, and files that disagree are linked together.
@@ -58,7 +69,7 @@ hot_code = {'include_directories' : root_include, 'implicit_include_directories'
 cold_options = get_option('optimization') in ['1', '2'] ? ['optimization=g'] : []
 cold_code = hot_code + {'override_options' : cold_options}
 
-# The tarball and the image keep their libraries here (tools/lib/portable.sh).
+# tools/package puts the libraries that a host may lack here.
 bundled_libraries = '$ORIGIN/../lib/topod'
 
 threads = dependency('threads')
@@ -104,6 +115,11 @@ gmock_dep = dependency('gmock', main : false, required : needs_tests)
 gtest_main_dep = dependency('gtest', main : true, required : needs_tests)
 has_tests = gtest_dep.found() and gmock_dep.found() and not get_option('auto_features').disabled()
 rapidcheck_dep = dependency('rapidcheck', method : 'cmake', modules : ['rapidcheck'], required : false)
+if rapidcheck_dep.found() and cpp.get_id() == 'clang'
+  # Its headers use std::aligned_storage, which C++23 deprecates.
+  rapidcheck_dep = declare_dependency(dependencies : rapidcheck_dep,
+    compile_args : '-Wno-deprecated-declarations')
+endif
 
 protoc = find_program('protoc')
 

@@ -12,6 +12,8 @@ jobs:
     outputs: {jobs: '${{ steps.list.outputs.jobs }}'}
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: {python-version-file: .python-version}
       - id: list
         run: echo "jobs=$(python3 tools/lib/check.py --nightly-jobs)" >> "$GITHUB_OUTPUT"
   full:
@@ -33,6 +35,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: tools/toolchain tests
       - run: .ci/nightly ${{ matrix.stages }}
       - if: failure()
         uses: actions/upload-artifact@v7

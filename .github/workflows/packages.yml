@@ -25,6 +25,7 @@ jobs:
         run: .ci/check-tag "$GITHUB_REF_NAME"
       - uses: mamba-org/setup-micromamba@v2
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: tools/toolchain tests
       - if: github.ref_type != 'tag'
         run: .ci/run
       - if: github.ref_type == 'tag'
@@ -44,6 +45,9 @@ jobs:
       - run: apt-get update && apt-get upgrade -y && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: tools/toolchain
       - run: .ci/package
       - if: matrix.debian == 12 && matrix.machine == 'ubuntu-24.04'
         run: .ci/sources

@@ -19,7 +19,7 @@ int64_t wall_offset_ms(const AdminSource& source) {
 }
 
 std::string entry_text(SessionId session) { return hex(session.value()); }
-const std::string& entry_text(const std::string& text) { return text; }
+std::string entry_text(const std::string& text) { return text; }
 
 // "<name> Sets (<buckets>)/(<entries>):", then each bucket with its entries.
 template <class Entry>

@@ -126,6 +126,7 @@ JoinResponse JoinService::use_invitation(const join::JoinRequest& request,
                                                              : state::kStoredMembersPath));
     const auto members = state::parse_configuration(listed.data).value_or(state::Configuration{});
     std::vector<uint32_t> numbers;
+    numbers.reserve(members.members.size());
     for (const auto& member : members.members) numbers.push_back(member.id.value());
     auto node = session.get(join::kInvitationsPath);
     if (!node && node.error() != ErrorCode::kNoNode) return tl::unexpected(node.error());

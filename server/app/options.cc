@@ -94,6 +94,7 @@ net::PeerOptions peer_options(const config::Config& config,
 
 std::vector<HostPort> quorum_addresses(const state::ConfiguredMember& member) {
   std::vector<HostPort> addresses;
+  addresses.reserve(member.addresses.size());
   for (const state::PeerAddress& address : member.addresses) {
     addresses.push_back({address.host, address.quorum_port});
   }

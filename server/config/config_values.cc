@@ -185,7 +185,7 @@ Expected metrics_provider(std::string_view value, Config& config) {
 Expected admin_server(std::string_view value, Config& config) {
   const std::optional<bool> parsed = parse_truth(value);
   if (!parsed) return "true or false";
-  config.wants_status = *parsed;
+  config.wants_status = parsed;
   return std::nullopt;
 }
 

@@ -50,7 +50,8 @@ template <auto... Path>
 Expected truth(std::string_view value, Config& config) {
   const std::optional<bool> parsed = parse_truth(value);
   if (!parsed) return "true or false";
-  (config.*....*Path) = *parsed;
+  const bool is_true = *parsed;
+  (config.*....*Path) = is_true;
   return std::nullopt;
 }
 

@@ -78,6 +78,7 @@ bool Port::has_room() {
   const auto idle = std::find_if(connections_.begin(), newest,
                                  [](const auto& connection) { return connection->is_idle(); });
   if (idle == newest) return false;
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): closing erases the element.
   const std::shared_ptr<Connection> oldest = *idle;
   oldest->close();
   return true;

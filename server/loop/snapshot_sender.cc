@@ -1,6 +1,7 @@
 #include "server/loop/snapshot_sender.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -116,8 +117,7 @@ void SnapshotSender::produced(const std::shared_ptr<Stream>& stream, Part part) 
 
 void SnapshotSender::pump() {
   refill();
-  std::vector<LinkId> links;
-  for (const auto& [link, outgoing] : streams_) links.push_back(link);
+  const auto links = std::ranges::to<std::vector>(std::views::keys(streams_));
   bool soon = false;
   for (const LinkId link : links) {
     const auto found = streams_.find(link);

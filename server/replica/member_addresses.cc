@@ -143,8 +143,9 @@ void MemberAddresses::publish() {
                                                  : state::lines_of(stored.members) +
                                                        state::version_line(stored.version);
   for (const bool is_legacy : {false, true}) {
-    (is_legacy ? published.legacy : published.ordinary) = {
-        .plain = text_for(stored, false, is_legacy), .secure = text_for(stored, true, is_legacy)};
+    PublishedMembers::Texts& texts = is_legacy ? published.legacy : published.ordinary;
+    texts.plain = text_for(stored, false, is_legacy);
+    texts.secure = text_for(stored, true, is_legacy);
   }
 }
 

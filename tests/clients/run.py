@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs client-side suites: `run.py wire`, `run.py wire.test_stat differential --junit out.xml`.
 
 A suite is a package here (every test_*.py in it) or a dotted name of a module, class or test.
@@ -16,9 +16,10 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
+sys.path[:0] = [str(HERE), str(HERE.parents[1] / 'tools/lib')]
 
-from harness import report  # noqa: E402 (the path must be set first)
+from external_programs import enter_python_environment  # noqa: E402 (the path must be set first)
+from harness import report  # noqa: E402
 from harness.burden import Burden  # noqa: E402
 
 
@@ -87,4 +88,5 @@ def main():
 
 
 if __name__ == '__main__':
+    enter_python_environment()
     sys.exit(main())

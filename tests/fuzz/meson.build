@@ -30,7 +30,7 @@ fuzz_sources = [
 
 # Two targets need a header of clang. Other compilers can use it, but must search their own headers
 # first.
-clang = find_program('clang', required : false)
+clang = find_program('clang-22', required : false)
 provider_args = []
 if clang.found()
   clang_folder = run_command(clang, '-print-resource-dir', check : true).stdout().strip()

@@ -147,7 +147,7 @@ void run_handshake(Script script) {
         break;
       }
       case 2: end.receive(script.bytes(script.byte()), other); break;
-      case 3: {  // said before, by either end
+      default: {  // said before, by either end
         const std::vector<std::string>& said = (step & 8) != 0 ? end.said : other.said;
         if (!said.empty()) end.receive(std::string(said[script.byte() % said.size()]), other);
         break;

@@ -7,6 +7,7 @@ import hashlib
 import pathlib
 import platform
 import shlex
+import shutil
 import subprocess
 
 from external_programs import SetupError, cache, install_once, run, step
@@ -14,14 +15,17 @@ from external_programs import SetupError, cache, install_once, run, step
 # No mount and no process outlives such a command.
 CONTAINED = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
 PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-# The root finds the mirror as this machine does, and its packages start no services.
+# The root finds its packages as this machine does, and they start no services.
 CUSTOMIZE = """
 cp -a "$1" root
 cp /etc/hosts /etc/resolv.conf root/etc
 mount -t proc proc root/proc
 printf '#!/bin/sh\\nexit 101\\n' > root/usr/sbin/policy-rc.d
 chmod +x root/usr/sbin/policy-rc.d
-chroot root bash -euc "$2"
+[ -z "$3" ] || cp "$3" root/usr/local/bin/micromamba
+cp /etc/ssl/certs/ca-certificates.crt root/tmp
+MAMBA_SSL_VERIFY=/tmp/ca-certificates.crt chroot root bash -euc "$2"
+rm root/tmp/ca-certificates.crt
 chroot root apt-get clean
 rm root/usr/sbin/policy-rc.d
 """
@@ -74,8 +78,8 @@ def customized_root(name: str, script: str) -> pathlib.Path:
     def install() -> None:
         home.mkdir(mode=0o700)
         with step(f'Installing Debian packages into {home}'):
-            run([*CONTAINED, 'sh', '-euc', CUSTOMIZE, 'sh', str(base), script], home,
-                **environment())
+            run([*CONTAINED, 'sh', '-euc', CUSTOMIZE, 'sh', str(base), script,
+                 shutil.which('micromamba') or ''], home, **environment())
     base = minimal_root()
     home = cache() / f'{base.parent.name}-{name}-{hashlib.sha256(script.encode()).hexdigest()[:12]}'
     install_once(home, install)

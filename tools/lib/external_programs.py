@@ -8,7 +8,6 @@ import fcntl
 import hashlib
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -23,7 +22,7 @@ KUBERNETES_PACKAGES = {
     age: (f'kubernetes-server={version}', f'kubernetes-client={version}',
           f'kubernetes-helm={helm}', 'etcd=3.4.16')
     for age, version, helm in (('newest', '1.34.3', '4.2.0'), ('oldest', '1.29.4', '3.14.4'))}
-COPY_JARS = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies'
+COPY_JARS = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies'
 # Omitting debug information shortens the build.
 GO_FLAGS = ('-mod=readonly', '-buildvcs=false', '-gcflags=all=-dwarf=false', '-ldflags=-s -w')
 
@@ -59,7 +58,9 @@ VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'my
 ZOOKEEPER, FLINK, KAFKA, PULSAR = (module_home(module, 'pom.xml')
                                    for module in ('zookeeper', 'flink', 'kafka', 'pulsar'))
 ZOOKEEPER_HTTP = module_home('zookeeper_http', 'pom.xml')
-KAZOO, CHDB = (module_home(module, 'requirements.txt') for module in ('kazoo', 'chdb'))
+CHDB = module_home('chdb', 'requirements.txt')
+# This virtual environment has the packages of the tests and linters.
+PYTHON = module_home('python', 'requirements.txt')
 
 
 @contextlib.contextmanager
@@ -116,34 +117,14 @@ def install_from_conda(name: str, home: pathlib.Path, *packages: str) -> None:
     install_once(home, install)
 
 
-def go_release(text: str) -> tuple[int, int]:
-    """Returns (1, 26) for a go.mod or a `go version` that names 1.26.8."""
-    found = re.search(r'\bgo ?(\d+)\.(\d+)', text)
-    return (int(found[1]), int(found[2])) if found else (0, 0)
-
-
-def find_go(module: str) -> str:
-    needed = go_release((MODULES / module / 'go.mod').read_text())
-    if own := shutil.which('go'):
-        shown = subprocess.run([own, 'version'], cwd='/', capture_output=True, text=True,
-                               check=False)
-        if go_release(shown.stdout) >= needed:
-            return own
-    version = '.'.join(map(str, needed))
-    install_from_conda(f'Go {version}', cache() / f'go-{version}', f'go-nocgo={version}')
-    return f'{cache()}/go-{version}/bin/go'
-
-
 def run_go(module: str, *arguments: str) -> None:
-    """Go fetches the patch release that go.mod names, if its own is older."""
-    run([find_go(module), *arguments], MODULES / module, GOTOOLCHAIN='auto', GOROOT='',
-        CGO_ENABLED='0', GO111MODULE='on', GOWORK='off', GOGC='400')
+    run(['go', *arguments], MODULES / module, CGO_ENABLED='0', GO111MODULE='on', GOWORK='off',
+        GOGC='400')
 
 
 def build_tools(name: str, module: str) -> None:
     """Builds each program of the `tool` block in the module's go.mod."""
     def install() -> None:
-        find_go(module)
         print(f'{name} is built once, into {home}. That takes several minutes.', file=sys.stderr)
         with step(f'Downloading the Go modules of {name}'):
             run_go(module, 'mod', 'download')
@@ -176,10 +157,31 @@ def fetch_python_packages(name: str, module: str) -> None:
     install_once(home, install)
 
 
+def create_python_environment() -> None:
+    def install() -> None:
+        with step(f'Fetching the Python packages of the tests with pip into {PYTHON}'):
+            run([sys.executable, '-m', 'venv', str(PYTHON)], cache())
+            run([f'{PYTHON}/bin/python3', '-m', 'pip', 'install', '--require-hashes', '--no-deps',
+                 f'--requirement={MODULES}/python/requirements.txt'], cache())
+    install_once(PYTHON, install)
+
+
+def enter_python_environment() -> None:
+    """Starts this program again in PYTHON, unless it already runs there."""
+    if pathlib.Path(sys.prefix) == PYTHON:
+        return
+    if not is_installed(PYTHON):
+        sys.exit(f'The Python packages of the tests are not in {PYTHON}. Run tools/setup tests.')
+    python = f'{PYTHON}/bin/python3'
+    os.execv(python, [python, *sys.orig_argv[1:]])
+
+
 def main() -> int:
     os.umask(0o022)
     sets = set(sys.argv[1:])
     try:
+        if sets & {'tests', 'clients', 'programs'}:
+            create_python_environment()
         if 'workflows' in sets:
             install_from_conda('actionlint', ACTIONLINT, *ACTIONLINT_PACKAGES)
         if 'kubernetes' in sets:
@@ -192,7 +194,6 @@ def main() -> int:
         if sets & {'clients', 'programs'}:
             fetch_jars('ZooKeeper and Curator', 'zookeeper')
             fetch_jars("ZooKeeper's HTTP servers", 'zookeeper_http')
-            fetch_python_packages('kazoo', 'kazoo')
         if 'programs' in sets:
             fetch_jars('Flink', 'flink')
             fetch_jars('Kafka', 'kafka')

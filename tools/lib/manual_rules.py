@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What pages of the manual promise: links that lead somewhere, and messages that somebody prints.
 
   tools/lib/manual_rules.py FOLDER    links of all pages below it; exits 1 if one leads nowhere

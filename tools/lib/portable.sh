@@ -6,7 +6,7 @@ host_libraries='^(ld-linux.*|lib(c|m|gcc_s|ssl|crypto|gssapi_krb5|krb5|k5crypto|
 header_packages=(libasio-dev libcli11-dev libexpected-dev nlohmann-json3-dev)
 
 # Prints the paths of all libraries that these files load.
-libraries_of() { ldd "$@" | grep -oP '/\S+(?= \(0x)' | sort -u; }
+libraries_of() { LD_LIBRARY_PATH=$library_path ldd "$@" | grep -oP '/\S+(?= \(0x)' | sort -u; }
 needed_by() { LC_ALL=C readelf --dynamic "$@" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p' | sort -u; }
 
 # Prints the Debian packages of these files, which dpkg may know with or without /usr.
@@ -29,40 +29,17 @@ add_notices() {
   sort -u -o "$notices/SOURCES" "$notices/SOURCES"
 }
 
-# Debian 12's libstdc++.so needs glibc 2.36 for one function, arc4random, and the libstdc++ of RHEL 9
-# is too old. This links the same objects again, with that function and the same symbol versions.
-link_libstdcxx() {
-  nm --dynamic --defined-only --with-symbol-versions "$1" | awk '
-    split($3, name, "@@") == 2 {symbols[name[2]] = symbols[name[2]] name[1] ";\n"}
-    END {for (version in symbols) print version " {\n" symbols[version] "};"}' >"$work/versions"
-  gcc -shared -fPIC -O2 -s -o "$2" -Wl,-soname,libstdc++.so.6,-z,relro,-z,now,-z,defs \
-    -Wl,--version-script="$work/versions" -shared-libgcc \
-    -Wl,--whole-archive "$(g++ -print-file-name=libstdc++.a)" -Wl,--no-whole-archive -lm -x c - <<'END'
-#include <stdlib.h>
-#include <unistd.h>
-__attribute__((visibility("hidden"))) unsigned own_random(void) __asm__("arc4random");
-unsigned own_random(void) {
-  unsigned value;
-  if (getentropy(&value, sizeof value) != 0) abort();
-  return value;
-}
-END
-}
-
 # make_portable FROM TO: copies an installed prefix without the client library, and adds the libraries
 # that a host may lack. The binaries look for them in lib/topod.
 make_portable() {
   local from=$1 to=$2 library bundled=()
-  mkdir -p "$to/lib/topod"
+  mkdir -p "$to/lib"
   cp -rL "$from"/{bin,share} "$to"
-  cp -r "$from"/lib/{systemd,sysusers.d} "$to/lib"
+  cp -r "$from"/lib/{systemd,sysusers.d,topod} "$to/lib"
   for library in $(needed_by "$to"/bin/topo{d,ctl,bench} | grep -vE "$host_libraries"); do
+    [ ! -e "$to/lib/topod/$library" ] || continue
     bundled+=("$(libraries_of "$from"/bin/topo{d,ctl,bench} | grep -F "/$library")")
-    if [ "$library" = libstdc++.so.6 ]; then
-      link_libstdcxx "${bundled[-1]}" "$to/lib/topod/$library"
-    else
-      cp "${bundled[-1]}" "$to/lib/topod"
-    fi
+    cp "${bundled[-1]}" "$to/lib/topod"
   done
   # shellcheck disable=SC2046
   add_notices "$to/share/doc/topod" "${header_packages[@]}" $(packages_of "${bundled[@]}")

@@ -122,6 +122,7 @@ Result<> PeerMesh::listen() {
 
 std::vector<uint16_t> PeerMesh::ports() const {
   std::vector<uint16_t> ports;
+  ports.reserve(acceptors_.size());
   for (const auto& acceptor : acceptors_) ports.push_back(acceptor->port());
   return ports;
 }
@@ -235,6 +236,7 @@ PeerMesh::LinkPointer PeerMesh::connection(tcp::socket socket, const std::string
   const auto side =
       dialed != nullptr ? PeerHandshake::Side::kDialer : PeerHandshake::Side::kAcceptor;
   std::vector<ServerId> members;
+  members.reserve(options_.members.size());
   for (const PeerMember& known : options_.members) members.push_back(known.id);
   PeerHandshake handshake(side, own, std::move(members), keys_.secrets().own);
   if (options_.accepts_guests && !keys_.secrets().own.empty()) handshake.accept_guests();

@@ -44,8 +44,9 @@ void Logins::answer(Connection& connection, const PendingRequest& request, Login
   JuteWriter out(connection.out.own);
   ReplyHeader{request.xid, 0, error}.write(out);
   // An error has a body, too: without it Java's clients connect again and again, for ever.
-  if (is_refused) answer.token.reset();
-  out.write_buffer(answer.token);
+  std::optional<std::string_view> token;
+  if (!is_refused && answer.token) token = *answer.token;
+  out.write_buffer(token);
   replies_.finish(connection, place, request.xid, request.op, request.arrived_us);
   replies_.count_request(connection, request.op, request.arrived_us, error);
   if (is_refused) ++replies_.stats().auth_failures;

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a command under the system call filter of a unit: filtered.py UNIT_FILE COMMAND..."""
 
 import ctypes

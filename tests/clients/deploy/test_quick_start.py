@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -62,7 +63,8 @@ class QuickStart(unittest.TestCase):
                               undo + 'topoctl get /hello', TOPOCTL_SERVERS=address)
         self.assertRegex(printed, r'(?s)\+oops.*was undone.*\nworld\n$')
         script = commands_with('127.0.0.1:2181').replace('127.0.0.1:2181', address)
-        self.assertEqual(self.output('sh', '-ec', script), "b'from kazoo'\n")
+        with_kazoo = f'{sys.prefix}/bin:{os.environ["PATH"]}'
+        self.assertEqual(self.output('sh', '-ec', script, PATH=with_kazoo), "b'from kazoo'\n")
         self.assertTrue((self.folder / 'data/identity').exists())
         self.assertEqual(warnings(TOPOCTL_SERVERS=address), [])
 

@@ -3,6 +3,7 @@
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -14,7 +15,8 @@ class WithoutApt(unittest.TestCase):
     def setUp(self):
         self.path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix='path-')))
         for name in 'bash', 'c++', 'meson', 'ninja', 'pkg-config', 'cmake', 'protoc':
-            (self.path / name).symlink_to(shutil.which(name, path='/usr/bin'))
+            (self.path / name).symlink_to(shutil.which(name))
+        (self.path / 'python3').symlink_to(sys.executable)
 
     def setup(self, *words, **environment):
         done = subprocess.run([REPOSITORY / 'tools/setup', *words], capture_output=True, text=True,
@@ -34,6 +36,14 @@ class WithoutApt(unittest.TestCase):
         self.assertIn('the program protoc', said)
         self.assertIn('standalone Asio (asio.hpp)', said)
         self.assertNotIn('OpenSSL', said)
+
+    def test_it_refuses_the_older_compiler_and_python_of_debian(self):
+        for name, need in ('python3', 'Python 3.15'), ('c++', 'GCC 16'):
+            (self.path / name).unlink()
+            (self.path / name).symlink_to(f'/usr/bin/{name}')
+            status, said = self.setup()
+            self.assertEqual(status, 1)
+            self.assertRegex(said, rf'{need} or later is needed, but \S+ has version \d')
 
     def test_the_tests_need_debian(self):
         status, said = self.setup('tests')

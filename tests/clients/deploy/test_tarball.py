@@ -14,7 +14,7 @@ from .test_package import build, need_a_machine, run_on_a_machine
 GLIBC = r'GLIBC_2\.([12]?\d|3[0-4])(\.\d+)?'
 HOST = {
     'ld-linux-x86-64.so.2': GLIBC, 'ld-linux-aarch64.so.1': GLIBC,
-    'libc.so.6': GLIBC, 'libm.so.6': GLIBC, 'libpthread.so.0': GLIBC,
+    'libc.so.6': GLIBC, 'libm.so.6': GLIBC, 'libpthread.so.0': GLIBC, 'libdl.so.2': GLIBC,
     'libgcc_s.so.1': r'GCC_(\d|1[01])\.[.\d]+',
     'libssl.so.3': r'OPENSSL_3\.0\.0', 'libcrypto.so.3': r'OPENSSL_3\.0\.0',
     'libgssapi_krb5.so.2': 'gssapi_krb5_2_MIT', 'libkrb5.so.3': 'krb5_3_MIT',

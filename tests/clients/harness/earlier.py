@@ -58,7 +58,7 @@ def formats(source=REPOSITORY):
     """Returns the versions of the stored formats, as the compiler finds them in these sources."""
     generated = topod_binary().parents[1] if source == REPOSITORY else source / 'build/release'
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(['c++', '-std=c++20', f'-I{source}', f'-I{generated}', '-xc++', '-'],
+        subprocess.run(['c++', '-std=c++23', f'-I{source}', f'-I{generated}', '-xc++', '-'],
                        input=FORMATS_PROGRAM, cwd=folder, text=True, check=True)
         lines = subprocess.check_output([f'{folder}/a.out'], text=True).splitlines()
     return {name: int(version) for name, version in map(str.split, lines)}
@@ -83,6 +83,8 @@ def build(commit=RELEASED):
         draft.rename(source)
     # Its objects are those of any other folder with the same sources.
     environment = {**os.environ, 'CCACHE_NOHASHDIR': '1'}
+    # The releases up to 0.3.0 were written for Debian's compiler.
+    environment |= {'CC': 'ccache /usr/bin/gcc', 'CXX': 'ccache /usr/bin/g++'}
     done = subprocess.run(['tools/build', 'release', TOPOD, TOPOCTL], cwd=source, env=environment,
                           capture_output=True, text=True, check=False)
     if done.returncode != 0:

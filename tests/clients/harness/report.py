@@ -12,6 +12,7 @@ import xml.etree.ElementTree as xml
 
 from . import sanitizers
 from .server import running_servers
+from .tls_errors import clear_tls_errors
 from .wire import four_letter
 
 ANSWER_DEADLINE = 5
@@ -52,6 +53,7 @@ class RecordingResult(unittest.TextTestResult):
     def startTest(self, test):
         self._started = time.monotonic()
         self._subtest_failures = []
+        clear_tls_errors()
         super().startTest(test)
 
     def stopTestRun(self):

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from . import records
 from .codes import Err, EventType, Op, Xid, name_of
 from .jute import Reader, Writer
+from .tls_errors import clear_tls_errors
 
 DEADLINE = float(os.environ.get('WIRE_DEADLINE', '60'))
 # Longer than a test is silent on a busy machine: nothing here sends pings by itself.
@@ -99,7 +100,11 @@ class RawConnection:
         self._unread = bytearray()
 
     def send_raw(self, data):
-        self.socket.sendall(data)
+        try:
+            self.socket.sendall(data)
+        except OSError:
+            clear_tls_errors()
+            raise
 
     def send_frame(self, payload):
         self.send_raw(struct.pack('>i', len(payload)) + payload)
@@ -113,6 +118,7 @@ class RawConnection:
         try:
             piece = self.socket.recv(1 << 18)
         except ConnectionError as error:
+            clear_tls_errors()
             raise Closed(str(error)) from error
         if not piece:
             raise Closed(f'closed with {len(self._unread)} bytes unread')

@@ -3,7 +3,6 @@
 import logging
 import os
 import pathlib
-import select
 import signal
 import socket
 import subprocess
@@ -12,6 +11,7 @@ import threading
 import unittest
 
 from harness.awaiting import await_that
+from harness.processes import signal_and_await_exit
 from harness.server import LOOPBACK, free_ports, topod_binary
 from kazoo.client import KazooClient
 from local_ports import free_peer_port
@@ -101,13 +101,7 @@ class Machine:
 
     def kill(self):
         for pid in self.rekey_pids() + self.pids():
-            try:
-                process = os.pidfd_open(pid)
-            except ProcessLookupError:
-                continue
-            signal.pidfd_send_signal(process, signal.SIGKILL)
-            select.select([process], [], [], DEADLINE)
-            os.close(process)
+            signal_and_await_exit(pid, signal.SIGKILL, DEADLINE)
 
     def close(self):
         for process in self._processes:

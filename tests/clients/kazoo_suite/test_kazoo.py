@@ -11,14 +11,14 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 PARTS = 3
 PATIENCE = 300  # seconds within which a part must end one more test
-PYTEST = [sys.executable, '-m', 'pytest', '-q', '-p', 'kazoo_suite.redirect',
+# The suite is that of Debian's kazoo, so an older client is tested too.
+PYTEST = ['/usr/bin/python3', '-m', 'pytest', '-q', '-p', 'kazoo_suite.redirect',
           '-p', 'no:cacheprovider', '--pyargs', 'kazoo.tests']
 
 

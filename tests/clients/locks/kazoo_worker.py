@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kazoo_worker.py HOSTS QUEUE RESOURCE_PORT NAME SECONDS HOLD_MS: the same with kazoo's Lock.
 
 It is told of Curator's names, which it does not look for by itself.

@@ -1,12 +1,11 @@
 """An ensemble from `topoctl init`, and the two ways in which a client reaches it."""
 
-import os
 import re
-import select
 import shlex
 import signal
 
 from harness.awaiting import await_that
+from harness.processes import signal_and_await_exit
 from harness.proxy import Proxy
 from joining.certified import Certified
 from joining.machines import MachinesCase
@@ -79,10 +78,7 @@ class EnsembleCase(MachinesCase):
 
     def restart_gracefully(self, member):
         (pid,) = member.pids()
-        process = os.pidfd_open(pid)
-        self.addCleanup(os.close, process)
-        signal.pidfd_send_signal(process, signal.SIGTERM)
-        self.assertTrue(select.select([process], [], [], DEADLINE)[0], 'it ignores SIGTERM')
+        self.assertTrue(signal_and_await_exit(pid, signal.SIGTERM, DEADLINE), 'it ignores SIGTERM')
         member.start()
         member.await_serving()
 

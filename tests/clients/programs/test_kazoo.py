@@ -1,23 +1,20 @@
 """A current kazoo."""
 
 import json
-import os
 import subprocess
 import sys
 
-from external_programs import KAZOO
 from topoctl.tool import DEADLINE
 
 from . import case
-from .driver import DRIVERS, installed
+from .driver import DRIVERS
 
 
 class Tests:
 
     def test_a_lock_a_watch_and_a_transaction(self):
         done = subprocess.run([sys.executable, DRIVERS / 'use_kazoo.py', self.kazoo_call],
-                              env=os.environ | {'PYTHONPATH': f'{installed(KAZOO)}/lib'}, text=True,
-                              capture_output=True, timeout=DEADLINE, check=False)
+                              text=True, capture_output=True, timeout=DEADLINE, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(json.loads(done.stdout), {
             'version': '2.11.0', 'holders': ['first'], 'is_taken_twice': False, 'event': 'CHANGED',

@@ -28,7 +28,7 @@ class Tests(ConfigurationTests):
 
     def test_operations_watches_and_multi(self):
         client = self.connect()
-        self.assertEqual(client.ask('version'), '3.9.6')
+        self.assertEqual(client.ask('version'), '3.10.0')
         for command in ('checkOperations', 'checkWatches', 'checkMulti'):
             with self.subTest(command):
                 client.ask(command)
@@ -42,7 +42,7 @@ class Tests(ConfigurationTests):
                                       stdin=subprocess.DEVNULL, timeout=DEADLINE, check=False)
                 self.assertEqual(done.returncode, 0, done.stderr[-4000:])
                 self.assertNotIn('ConfigException', done.stderr)
-                self.assertEqual('version=3.9.6' in done.stderr, name == 'current')
+                self.assertEqual('version=3.10.0' in done.stderr, name == 'current')
                 (listed,) = re.findall(r'^[0-9a-f]+ (\S*)$', done.stdout, re.MULTILINE)
                 self.assertEqual(sorted(re.findall('[^,]+', listed)), self.client_addresses())
 

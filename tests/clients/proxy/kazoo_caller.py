@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kazoo_caller.py ADDRESSES NAME SECONDS: a caller with kazoo. See callers.py."""
 
 import sys

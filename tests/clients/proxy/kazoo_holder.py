@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kazoo_holder.py ADDRESS: a holder with kazoo. See holders.py."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The names by which people, scripts and dashboards use the programs, as these tell them.
 
   names.py          prints all of today's

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the previous release's own end-to-end tests, from the Git history, against today's binaries.
 
 The other arguments are those of that release's run.py, such as `joining -k client`. The output is

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes the sample data of a commit: `write_sample.py COMMIT`, for each release and new format.
 
 Into samples/COMMIT come the data directories of a single server and of three members, killed with

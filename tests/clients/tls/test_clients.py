@@ -69,6 +69,10 @@ class Kazoo(SecureCase):
         self.assertEqual(self.client.get_async(self.root).get(timeout=DEADLINE)[0], data)
 
     def test_a_word_is_answered_at_once(self):
+        # The command method of kazoo 2.11 passes the port as the host name.
+        connect = self.client.handler.create_connection
+        self.client.handler.create_connection = lambda peer, **options: connect(
+            peer, **options | {'hostname': peer[0]})
         self.assertEqual(self.client.command(b'ruok'), 'imok')
         self.assertRegex(self.client.command(b'mntr'), r'zk_tls_certificate_expiry_seconds_client')
 

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 
 from harness import records
@@ -363,7 +364,7 @@ class Copies(ToolCase):
         self.tool('put', '/source/pair/x', '0')
         self.tool('put', '/source/pair/y', '0')
         writer = subprocess.Popen(
-            ['/usr/bin/python3', '-c', WRITER, str(self.server.port)],
+            [sys.executable, '-c', WRITER, str(self.server.port)],
             cwd=pathlib.Path(__file__).resolve().parents[1], stdout=subprocess.PIPE)
         self.addCleanup(writer.wait)
         self.addCleanup(writer.kill)

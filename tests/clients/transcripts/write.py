@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes answers into transcripts, where they differ from what stands there.
 
   write.py --renew FILE...              those of Apache ZooKeeper, never of topod: a fault of topod

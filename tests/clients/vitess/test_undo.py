@@ -28,7 +28,7 @@ class UndoCase(VitessCase):
         def offered():
             return [one for one in self.changes() if one['zxid'] not in known]
         await_that(lambda: any(re.match(title, one['event']) for one in offered()),
-                   lambda: f'{title} is among { {one["event"] for one in offered()} }', poll_s=1)
+                   lambda: f'{title} is among {[one["event"] for one in offered()]}', poll_s=1)
         return [one['undo'] for one in offered() if re.match(title, one['event'])][-1]
 
     def await_failing(self):

@@ -127,8 +127,10 @@ class Jobs(unittest.TestCase):
     def package(self):
         """The container configures a build, but packs the existing one."""
         install, *steps = commands('package')
-        setup = shlex.quote((REPOSITORY / 'tools/setup').read_text())
-        root = customized_root('packager', f'{install}\nbash -c {setup} tools/setup image')
+        toolchain, setup = (f'bash -c {shlex.quote((REPOSITORY / name).read_text())} {name}'
+                            for name in ('tools/toolchain', 'tools/setup'))
+        root = customized_root('packager', f'{install}\n{toolchain}\n{setup} image')
+        steps.remove('tools/toolchain')
         steps[steps.index('.ci/package')] += f' {shlex.quote(str(BUILD))}'
         said = run_in_container(root, self.folder, '\n'.join([*steps, 'meson setup /tmp/new']), TAG)
         self.assertNotRegex(said, 'topo[a-z2-7]{40}')

@@ -1,8 +1,8 @@
 module topod/vitess
 
-go 1.26.8
+go 1.27
 
-require vitess.io/vitess v0.24.4
+require vitess.io/vitess v0.24.5
 
 require (
 	cel.dev/expr v0.25.1 // indirect

@@ -154,8 +154,7 @@ RC_GTEST_PROP(Records, Connect, ()) {
 }
 
 // Anything at all may arrive.
-RC_GTEST_PROP(Records, GarbageIsReadOrRefusedButNeverOverrun, (const std::string& garbage)) {
-  const std::string in = garbage;
+RC_GTEST_PROP(Records, GarbageIsReadOrRefusedButNeverOverrun, (const std::string& in)) {
   const auto read = [&]<class Record, class... Extra>(Record record, Extra... extra) {
     JuteReader reader(in);
     record.read(reader, extra...);

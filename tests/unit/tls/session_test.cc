@@ -127,7 +127,6 @@ TEST_F(TlsSession, PutsOneFrameIntoARecord) {
 
   // In pieces, too: a record may have less than a frame, never parts of two.
   connect();
-  std::string whole;
   for (size_t i = 0; i < frames.size(); i += 7) server_->send_frames(frames.substr(i, 7));
   for (const size_t length : records_in(server_->output())) EXPECT_LE(length, 7u + 17);
   exchange();

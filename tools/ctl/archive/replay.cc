@@ -242,7 +242,8 @@ class Replay {
     if (!found_ && target_.is_before(record.zxid, entry_.time_ms())) {
       found_ = TRY(copy_of(now_, scope_, source_));
     }
-    if ((unchecked_bytes_ += record.payload.size()) >= kCheckEveryBytes) {
+    unchecked_bytes_ += record.payload.size();
+    if (unchecked_bytes_ >= kCheckEveryBytes) {
       unchecked_bytes_ = 0;
       TRY(source_.check_memory(kCheckEveryBytes));
       source_.show_progress("replaying the history: " + time_text(now_.time_ms / 1'000));

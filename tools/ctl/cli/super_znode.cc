@@ -36,15 +36,15 @@ Result<void> change_znode(Znodes& znodes, const std::string& path, const ZnodeCh
                           int32_t perms) {
   client::Client& client = znodes.client();
   const auto deadline = std::chrono::steady_clock::now() + kChangePatience;
+  const client::Acls acls = {{.perms = perms}};
   for (int losses = 0;;) {
     TRY(znodes.sync());
     const auto node = TRY(znodes.get_if_there(path));
     const std::string_view before = node ? node->bytes() : "";
     const auto data = TRY(change(before));
     if (data == before) return {};
-    const auto written =
-        node ? client.set(path, data, node->stat.version).map([](const auto&) {})
-             : client.create(path, data, {.acls = {{.perms = perms}}}).map([](const auto&) {});
+    const auto written = node ? client.set(path, data, node->stat.version).map([](const auto&) {})
+                              : client.create(path, data, {.acls = acls}).map([](const auto&) {});
     if (written) return {};
     const client::Error& error = written.error();
     const bool is_lost = error.failure == client::Failure::kConnectionLost;

@@ -77,7 +77,8 @@ Result<client::AclsOf> Znodes::acls(const std::string& path) {
 }
 
 Acls Znodes::own_acls() const {
-  return has_identity_ ? Acls{{.scheme = "auth", .id = ""}} : client::open_acls();
+  if (!has_identity_) return client::open_acls();
+  return {{.scheme = "auth", .id = ""}};
 }
 
 Result<Stat> Znodes::set(const std::string& path, const client::Data& data, int32_t version) {

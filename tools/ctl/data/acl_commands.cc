@@ -219,6 +219,7 @@ Result<int> run_acl_set(Context& context, const AclSetOptions& options) {
     changes.push_back({znode.path, znode.acls, acls, znode.stat.aversion});
   }
   std::vector<std::string> users;
+  users.reserve(options.users.size());
   for (const std::string& text : options.users) users.push_back(text.substr(0, text.find(':')));
   return change_acls(context, *znodes, changes, options.change, users);
 }

@@ -58,6 +58,7 @@ Result<int> run_ls(Context& context, const LsOptions& options) {
     return kDone;
   }
   std::vector<std::string> paths;
+  paths.reserve(children.names.size());
   for (const std::string& name : children.names) paths.push_back(join_path(options.path, name));
   const auto found = TRY(znodes->get_all(paths));
   Table table({"NAME", "BYTES", "CHILDREN", "VERSION", "CHANGED", "VALUE", "OWNER"});

@@ -327,12 +327,14 @@ std::vector<Finding> examine_topology(Context& context, const std::set<std::stri
     const auto deployment = context.deployment();
     if (!deployment || (*deployment)->cells.empty()) return {};
   }
-  const std::vector<Finding> found =
-      topology ? validate_topology(context, *topology)
-               : std::vector<Finding>{
-                     {Finding::Severity::kWarning, "the topology",
-                      "it cannot be read: " + topology.error().what,
-                      "run `topoctl validate`; `topoctl history -r /` shows deletions"}};
+  std::vector<Finding> found;
+  if (topology) {
+    found = validate_topology(context, *topology);
+  } else {
+    found.push_back({Finding::Severity::kWarning, "the topology",
+                     "it cannot be read: " + topology.error().what,
+                     "run `topoctl validate`; `topoctl history -r /` shows deletions"});
+  }
   std::vector<Finding> findings;
   for (const Finding& one : found) {
     if (down.contains(one.unreadable_cell)) continue;

@@ -199,6 +199,7 @@ void take(Json line, Record& record) {
 // A file has no head that would say so.
 void measure_extent(Record& record) {
   std::vector<int64_t> times;
+  times.reserve(record.events.size());
   for (const Event& event : record.events) times.push_back(event.at_ms);
   for (const Minute& minute : record.minutes) {
     times.insert(times.end(), {minute.from_ms, minute.to_ms});

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "tools/ctl/base/text.h"
 
@@ -85,8 +86,8 @@ Topology topology_with(RootContents contents, const RecordSteps& steps) {
   }
   Topology topology;
   for (auto& [cell, content] : contents) {
-    std::vector<Znode> znodes;
-    for (auto& [path, znode] : content.znodes) znodes.push_back(std::move(znode));
+    auto znodes = content.znodes | std::views::values | std::views::as_rvalue |
+                  std::ranges::to<std::vector>();
     if (!cell.empty()) {
       topology.cells[cell].root = content.root.path;
       if (!content.is_known && znodes.empty()) topology.cells[cell].unreadable = "it was not read";

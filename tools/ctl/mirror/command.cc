@@ -70,6 +70,7 @@ void declare_mirror(CLI::App& app, MirrorCommandOptions& options) {
 // Relative to both places, without those that lie below another one.
 std::vector<std::string> roots_of(const MirrorCommandOptions& options) {
   std::vector<std::string> all;
+  all.reserve(options.paths.size());
   for (const std::string& path : options.paths) all.push_back(path == "/" ? "" : path);
   if (all.empty()) all.emplace_back();
   std::ranges::sort(all);

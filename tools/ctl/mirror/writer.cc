@@ -333,6 +333,7 @@ Result<void> MirrorWriter::write(Items& items) {
   if (steps_.empty()) return {};
   Znodes* const target = TRY(to_.connected());
   std::vector<client::Request> requests;
+  requests.reserve(steps_.size());
   for (Step& step : steps_) requests.push_back(std::move(step.request));
   const auto replies = target->client().call_all(requests);
   std::optional<size_t> longest_lost;

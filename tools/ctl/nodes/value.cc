@@ -108,7 +108,7 @@ Result<client::Data> value_in(const Json& object) {
   if (encoding != "base64") return wrong("unknown encoding \"" + encoding + "\"");
   auto bytes = from_base64(value.get<std::string>());
   if (!bytes) return wrong("\"value\" is not valid base64");
-  return client::Data(std::move(*bytes));
+  return bytes;
 }
 
 std::string value_text(std::string_view path, const client::Data& data) {

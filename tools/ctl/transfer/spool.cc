@@ -41,7 +41,7 @@ Result<void> Spool::append(std::string_view bytes) {
 }
 
 Result<void> Spool::replay(const std::function<Result<void>(std::string_view)>& take) {
-  if (file_) std::rewind(file_.get());
+  if (file_ && std::fseek(file_.get(), 0, SEEK_SET) != 0) return tl::unexpected(file_failure());
   std::string piece;
   for (const size_t size : piece_sizes_) {
     piece.resize(size);

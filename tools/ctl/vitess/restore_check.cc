@@ -295,7 +295,8 @@ class RestoreCheck {
   }
 
   [[nodiscard]] std::string why_not_shard(const RecordWrite& write) const {
-    const auto& tablets = entry_of(tablets_, write.name.shard_id());
+    const std::string shard = write.name.shard_id();
+    const auto& tablets = entry_of(tablets_, shard);
     if (write.wanted.is_null()) {
       if (tablets.empty() && !write.now.contains("primary_alias")) return "";
       return "is needed by the shard's tablets. Use vtctldclient DeleteShards";
