@@ -34,6 +34,8 @@ STOP_DEADLINE = float(os.environ.get('STOP_DEADLINE', '60'))
 POLL_INTERVAL = 0.005
 
 JAVA_FOLDER = pathlib.Path('/usr/share/java')
+# Only Debian's own Java searches here for native libraries, such as that of Snappy.
+JNI_PATH = ':'.join(map(str, pathlib.Path('/usr/lib').glob('*/jni')))
 APACHE_JARS = ('zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-simple', 'netty-all',
                'metrics-core', 'snappy-java', 'commons-io', 'commons-cli', 'log4j-1.2')
 # Apache gives an unknown key of zoo.cfg to the JVM as `zookeeper.<key>`; these it reads without
@@ -273,7 +275,7 @@ class Apache(Server):
         path = self._write_config({k: v for k, v in keys.items() if k not in unprefixed})
         command = ['java', '-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1',
                    '-Dzookeeper.jmx.log4j.disable=true', '-Dzookeeper.forceSync=no',
-                   '-Dzookeeper.preAllocSize=1024',
+                   '-Dzookeeper.preAllocSize=1024', f'-Djava.library.path={JNI_PATH}',
                    *(f'-D{key}={value}' for key, value in unprefixed.items()),
                    '-cp', self.class_path,
                    'org.apache.zookeeper.server.quorum.QuorumPeerMain', str(path)]

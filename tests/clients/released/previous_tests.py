@@ -18,7 +18,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
 from harness import earlier  # noqa: E402 (the path must be set first)
-from harness.server import topod_binary  # noqa: E402
+from harness.server import JNI_PATH, topod_binary  # noqa: E402
 
 ACCEPTED = HERE / 'accepted_failures.txt'
 
@@ -63,9 +63,10 @@ def run_tests(commit: str, arguments: list[str]) -> xml.Element:
         earlier.export(commit, source)
         (source / 'build').mkdir()
         (source / 'build/release').symlink_to(topod_binary().parents[1])
+        libraries = ':'.join(filter(None, [os.environ.get('LD_LIBRARY_PATH'), JNI_PATH]))
+        environment = os.environ | {'TOPOD': str(topod_binary()), 'LD_LIBRARY_PATH': libraries}
         subprocess.run(['tests/clients/run.py', *arguments, '--junit', source / 'results.xml'],
-                       cwd=source, env=os.environ | {'TOPOD': str(topod_binary())},
-                       stdout=sys.stderr, check=False)
+                       cwd=source, env=environment, stdout=sys.stderr, check=False)
         return xml.parse(source / 'results.xml').getroot()
 
 
