@@ -91,6 +91,7 @@ class Standalone(TakeoverCase):
         server.class_path = f'{CURRENT}:{ZOOKEEPER_HTTP}/lib/*'
         server.jvm += [f'-Dcom.sun.management.jmxremote.{option}' for option in (
             f'port={jmx}', f'host={LOOPBACK}', 'authenticate=false', 'ssl=false')]
+        server.jvm += ['-Dzookeeper.admin.enableServer=true']  # That was the default before 3.10.
         server.configure({
             'admin.enableServer': None, 'admin.serverPort': admin,
             'metricsProvider.httpPort': metrics,
