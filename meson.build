@@ -14,8 +14,8 @@ project('topod', 'cpp', 'c',
 
 cpp = meson.get_compiler('cpp')
 if not cpp.version().version_compare({'gcc' : '>=16', 'clang' : '>=22'}.get(cpp.get_id(), '<0'))
-  error('@0@ @1@ cannot build topod: install GCC 16 or later, and name it in CXX and CC'.format(
-    cpp.get_id(), cpp.version()))
+  error(cpp.get_id(), cpp.version(), 'cannot build topod. Install GCC 16 or later, name it in CXX',
+    'and CC, and remove the build directory')
 endif
 # The Meson of Debian 12 does not know these values of cpp_std and c_std.
 add_project_arguments('-std=c++23', language : 'cpp')
