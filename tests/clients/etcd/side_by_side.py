@@ -40,7 +40,8 @@ class Side:
     def send(self, method, path, body=None, lines=None):
         """Returns the status and the lines of the body; of an open stream, so many `lines`."""
         with contextlib.closing(http.client.HTTPConnection(self.address, timeout=180)) as link:
-            link.request(method, path, body)
+            # On a persistent connection, etcd drops the unread requests at its first response.
+            link.request(method, path, body, {'Connection': 'close'} if lines else {})
             with link.getresponse() as response:
                 texts = ([response.readline() for _ in range(lines)] if lines
                          else response.read().splitlines())

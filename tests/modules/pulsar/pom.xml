@@ -1,4 +1,4 @@
-<!-- Pulsar's metadata store, for `tools/setup programs`. -->
+<!-- The metadata store of Pulsar 4, for `tools/setup programs`. Pulsar 5 has no store for etcd. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>topod</groupId>
@@ -9,7 +9,7 @@
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-metadata</artifactId>
-      <version>5.0.2</version>
+      <version>4.2.4</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
