@@ -116,7 +116,7 @@ gtest_main_dep = dependency('gtest', main : true, required : needs_tests)
 has_tests = gtest_dep.found() and gmock_dep.found() and not get_option('auto_features').disabled()
 rapidcheck_dep = dependency('rapidcheck', method : 'cmake', modules : ['rapidcheck'], required : false)
 if rapidcheck_dep.found() and cpp.get_id() == 'clang'
-  # Its headers use std::aligned_storage, which C++23 deprecates.
+  # RapidCheck's headers use std::aligned_storage, which C++23 deprecates.
   rapidcheck_dep = declare_dependency(dependencies : rapidcheck_dep,
     compile_args : '-Wno-deprecated-declarations')
 endif

@@ -15,7 +15,7 @@ from external_programs import SetupError, cache, install_once, run, step
 # No mount and no process outlives such a command.
 CONTAINED = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
 PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-# The root finds its packages as this machine does, and they start no services.
+# The root uses this machine's name resolution, certificates and micromamba. No service starts.
 CUSTOMIZE = """
 cp -a "$1" root
 cp /etc/hosts /etc/resolv.conf root/etc

@@ -83,8 +83,9 @@ def build(commit=RELEASED):
         draft.rename(source)
     # Its objects are those of any other folder with the same sources.
     environment = {**os.environ, 'CCACHE_NOHASHDIR': '1'}
-    # The releases up to 0.3.0 were written for Debian's compiler.
-    environment |= {'CC': 'ccache /usr/bin/gcc', 'CXX': 'ccache /usr/bin/g++'}
+    if 'cpp_std=c++20' in (source / 'meson.build').read_text():
+        # These commits were written for Debian's compiler.
+        environment |= {'CC': 'ccache /usr/bin/gcc', 'CXX': 'ccache /usr/bin/g++'}
     done = subprocess.run(['tools/build', 'release', TOPOD, TOPOCTL], cwd=source, env=environment,
                           capture_output=True, text=True, check=False)
     if done.returncode != 0:

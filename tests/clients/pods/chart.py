@@ -10,6 +10,11 @@ import pathlib
 import re
 import subprocess
 
+if __name__ == '__main__':
+    import harness.server  # noqa: F401 (it adds tools/lib to the path)
+    from external_programs import enter_python_environment
+    enter_python_environment()
+
 import jsonschema
 import yaml
 
