@@ -49,7 +49,8 @@ class Machine:
 
     def begin(self, *words):
         """The same, while other things go on."""
-        return self._spawn([topoctl_binary(), *PATIENT, '--topod-config', self.config, *words],
+        patience = () if PATIENT[0] in words else PATIENT
+        return self._spawn([topoctl_binary(), *patience, '--topod-config', self.config, *words],
                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def begin_join(self, line, *more):

@@ -121,6 +121,11 @@ std::string why_not_stop(const std::vector<MemberReport>& reports,
   return QuorumCheck(quorum_of(members), reports, unknown).why_not(stopped);
 }
 
+bool OutageTimer::has_lasted(bool is_unavailable, int64_t now_ms) {
+  since_ms_ = is_unavailable ? std::optional(since_ms_.value_or(now_ms)) : std::nullopt;
+  return since_ms_ && now_ms - *since_ms_ >= kElectionMs;
+}
+
 std::string why_not_change(const std::vector<MemberReport>& reports,
                            const state::Configuration& present,
                            const state::Configuration& wanted) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -21,6 +22,17 @@ namespace topod::ctl {
 [[nodiscard]] std::string why_not_stop(
     const std::vector<MemberReport>& reports, const std::set<uint32_t>& stopped,
     QuorumCheck::Unknown unknown = QuorumCheck::Unknown::kUnavailable);
+
+// Tells a member that is out of service from one that only takes part in an election.
+class OutageTimer {
+ public:
+  // Notes whether the member is unavailable now. Returns true once it has been unavailable in
+  // every call for as long as an election may take.
+  [[nodiscard]] bool has_lasted(bool is_unavailable, int64_t now_ms);
+
+ private:
+  std::optional<int64_t> since_ms_;
+};
 
 // Returns why the voters of `wanted` would have no quorum, or why a remaining member could reach
 // none of them, or an empty text.

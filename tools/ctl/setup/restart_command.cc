@@ -125,13 +125,19 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
   const Servers servers = TRY(find_servers(context));
   const auto began = steady_clock::now();
   double next_note_s = 0;
+  OutageTimer outage;
   while (true) {
     const auto reports = ask_members_once(servers);
-    const double waited_s = std::chrono::duration<double>(steady_clock::now() - began).count();
+    const auto waited = steady_clock::now() - began;
+    const double waited_s = std::chrono::duration<double>(waited).count();
     std::string why = why_not_restart(reports, id);
-    // A member that is unavailable already cannot take the lock, and no other relies on it.
-    if (why.empty() && !why_not_caught_up(reports, id).empty()) return {};
-    if (why.empty()) {
+    // A member that is out of service cannot take the lock, and no other relies on it. A short
+    // outage proves nothing: the leader may have stopped just after it gave its report.
+    const std::string own_fault = why.empty() ? why_not_caught_up(reports, id) : "";
+    if (outage.has_lasted(!own_fault.empty(), waited / std::chrono::milliseconds(1))) return {};
+    if (!own_fault.empty()) {
+      why = own_fault + ", which may be due to an election";
+    } else if (why.empty()) {
       const auto locks = locks_held_on(context, {id}, servers, reports);
       std::string held;
       if (!locks.empty()) {
@@ -145,7 +151,7 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
       }
       if (why.empty()) return {};
     }
-    if (is_indispensable(reports, id) || waited_s >= wait_s) {
+    if (own_fault.empty() && (is_indispensable(reports, id) || waited_s >= wait_s)) {
       return failure(ExitCode::kFindings,
                      fmt::format("{} was not restarted: {}. Run topoctl doctor, or add "
                                  "--force to accept an outage",

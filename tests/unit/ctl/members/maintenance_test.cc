@@ -13,6 +13,15 @@ TEST(CanStop, OneOfThreeButNotTwo) {
   EXPECT_EQ(why_not_rejoined(healthy()), "");
 }
 
+TEST(OutageTimer, AnElectionIsNoOutage) {
+  OutageTimer outage;
+  EXPECT_FALSE(outage.has_lasted(true, 10'000));
+  EXPECT_FALSE(outage.has_lasted(true, 10'000 + kElectionMs - 1));
+  EXPECT_FALSE(outage.has_lasted(false, 20'000));
+  EXPECT_FALSE(outage.has_lasted(true, 30'000));
+  EXPECT_TRUE(outage.has_lasted(true, 30'000 + kElectionMs));
+}
+
 TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
   const auto check = [](const std::vector<MemberReport>& reports, const std::string& why) {
     EXPECT_EQ(why_not_stop(reports, {2}),
