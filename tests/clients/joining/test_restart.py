@@ -1,19 +1,10 @@
 """topoctl member restart, for servers that topoctl itself has started."""
 
 import json
-import pathlib
-import re
-import signal
 
-from harness.awaiting import await_that
 from topoctl.tool import DEADLINE
 
 from .machines import MachinesCase
-
-
-def is_pending(pid, number):
-    status = pathlib.Path(f'/proc/{pid}/status').read_text()
-    return int(re.search(r'ShdPnd:\s*(\w+)', status)[1], 16) >> (number - 1) & 1
 
 
 class Restart(MachinesCase):
@@ -44,14 +35,12 @@ class Restart(MachinesCase):
         self.assertEqual(waiting.wait(DEADLINE), 0)
         self.assertNotEqual(first.pids(), before)
 
-    def test_a_member_that_is_out_of_service_restarts_after_the_time_of_an_election(self):
+    def test_a_suspended_member_restarts_after_the_time_of_an_election(self):
         *_, third = self.three()
         before = third.pids()
         third.pause()
         restart = third.begin('--request-timeout', 1, 'member', 'restart')
         self.assertIn('may be due to an election', restart.stderr.readline())
-        await_that(lambda: is_pending(*before, signal.SIGTERM), 'the server is told to stop')
-        third.resume()
         self.assertEqual(restart.wait(DEADLINE), 0)
         self.assertNotIn(third.pids(), ([], before))
 

@@ -219,7 +219,7 @@ Command restart_command() {
           "server, and waits until it has caught up. Members that run this at the same time take\n"
           "turns. A Vitess lock that a ZooKeeper client of this member holds delays the restart\n"
           "by up to 30 s. A stopped server is started. The exit code is 7 if the stop did not\n"
-          "become safe, or if the server did not catch up, and 1 if it failed to start.",
+          "become safe, or if the server did not catch up, and 1 if it failed to stop or start.",
           "topoctl member restart\n"
           "for host in g1 g2 g3; do ssh $host topoctl member restart || exit; done",
           with_options(declare_restart, run_restart),

@@ -81,13 +81,21 @@ pid_t process_at(const std::string& socket) {
   return other.pid;
 }
 
+// As under systemd, a suspended server is resumed so that it can stop, and a hung one is killed.
 Result<void> end_process(pid_t server) {
   if (server == 0) return {};
   pollfd end{static_cast<int>(syscall(SYS_pidfd_open, server, 0)), POLLIN, 0};
-  const bool has_ended = kill(server, SIGTERM) == 0 && (end.fd < 0 || poll(&end, 1, kStopMs) == 1);
+  const auto ends_by = [&](int signal) {
+    if (kill(server, signal) != 0) return errno == ESRCH;
+    kill(server, SIGCONT);
+    return end.fd < 0 || poll(&end, 1, kStopMs) == 1;
+  };
+  const bool has_ended = ends_by(SIGTERM) || ends_by(SIGKILL);
   if (end.fd >= 0) close(end.fd);
   if (has_ended) return {};
-  return failure(ExitCode::kFailed, "the server did not stop: process " + std::to_string(server));
+  return failure(ExitCode::kFailed, "the server did not stop, even after SIGKILL: process " +
+                                        std::to_string(server) +
+                                        ". Check its owner, and whether its disk hangs");
 }
 
 }  // namespace
