@@ -175,11 +175,15 @@ void StoreThread::compact() {
     const std::lock_guard lock(mutex_);
     return stopping_;
   };
-  const Result<size_t> freed =
-      is_worth_compacting(store_) ? storage::compact(store_, is_cancelled) : 0;
+  Result<size_t> freed = 0;
+  if (is_worth_compacting(store_)) {
+    if (has_space_to_compact(store_)) resting_slices_ = options_.slices_between_compactions;
+    freed = storage::compact(store_, is_cancelled);
+  } else if (store_.space().is_full) {
+    freed = failure(Error::kNoSpace, store_.dir() + ": the disk is full, and few pages are free");
+  }
   if (is_cancelled()) return;
   if (!freed && freed.error().kind == Error::kDamaged) note_damage(freed.error());
-  if (freed != 0U) resting_slices_ = options_.slices_between_compactions;
   {
     const std::lock_guard lock(mutex_);
     is_compaction_due_ = false;
@@ -203,7 +207,7 @@ void StoreThread::scrub() {
   quiet_slices_ = committed_bytes_ < kManyBytes && is_mostly_free(store_) ? quiet_slices_ + 1 : 0;
   if (resting_slices_ > 0) --resting_slices_;
   if (quiet_slices_ >= options_.quiet_slices && resting_slices_ == 0 &&
-      has_space_to_compact(store_)) {
+      is_worth_compacting(store_) && has_space_to_compact(store_)) {
     request_compaction();
   }
   trim_memory();

@@ -36,7 +36,7 @@ struct StoreThreadOptions {
   std::chrono::milliseconds look_for_space_after{500};  // on a full disk
   // A tree that is mostly free pages is compacted once it has had few writes for so many slices.
   uint64_t quiet_slices = 10;
-  // After an attempt, so many slices pass before the next one.
+  // After a copy was begun, so many slices pass before the next one.
   uint64_t slices_between_compactions = 300;
   bool has_thread = true;
 };
@@ -62,8 +62,8 @@ class StoreThread {
   [[nodiscard]] bool busy() const;
   // Must not be busy, nor stopped.
   void submit(Checkpoint checkpoint, const CheckpointMeta& meta);
-  // Compacts the tree after the submitted checkpoint. If that is not
-  // worth the work, `on_compaction` reports 0 bytes.
+  // Compacts the tree after the submitted checkpoint. If that is not worth the work,
+  // `on_compaction` reports 0 bytes, or kNoSpace on a full disk.
   void request_compaction();
   // What was submitted, if there was no space for it.
   [[nodiscard]] std::optional<Checkpoint> take_back();

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import unittest
 
+from etcd.serving import etcdctl
 from harness import records
 from harness.awaiting import await_log, await_that
 from harness.cases import BASE_CONFIG
@@ -305,6 +306,13 @@ class FullXfsTest(OnFullFileSystem):
             '--servers', self.server.address, 'doctor', code=None).out, 'doctor reports it')
         self.ballast.unlink()
         await_log(self.server, 'compacted the on-disk database')
+
+    @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
+    def test_defrag_fails_on_a_full_disk_where_it_frees_nothing(self):
+        self.start_on('xfs')
+        self.fill()
+        self.write_until_refused()
+        self.assertIn('no space was freed', etcdctl(self.server.address, 'defrag').stderr)
 
     def test_a_backup_directory_says_when_it_keeps_free_pages(self):
         self.mount_image('mkfs.xfs')

@@ -74,6 +74,7 @@ class StoreThreadTest : public ::testing::Test {
       heard_.add(no_space ? "no space" : "space again");
     };
     callbacks.on_compaction = [this](const Result<size_t>& freed) {
+      if (!freed && freed.error().kind == Error::kNoSpace) return heard_.add("no room to compact");
       heard_.add(freed ? "compacted" : freed.error().what);
     };
     thread_ = std::make_unique<StoreThread>(std::move(store), options, std::move(callbacks));
@@ -245,6 +246,30 @@ TEST_F(StoreThreadTest, ATreeThatIsMostlyFreePagesIsCompactedOnceItIsQuiet) {
   EXPECT_LT(thread_->store().used_bytes(), size_t{1} << 20);
   submit(3);
   expect_stored(3);
+}
+
+TEST_F(StoreThreadTest, ARequestThatFindsNoRoomDoesNotPostponeTheAutomaticCompaction) {
+  FillableDisk disk;
+  Store::Options store_options = small_store();
+  store_options.files = &disk;
+  start({.scrub_slice = std::chrono::milliseconds(1), .slices_between_compactions = UINT64_MAX},
+        store_options);
+  Checkpoint more;
+  Checkpoint fewer;
+  for (uint64_t id = 200; id < 300; ++id) {
+    model_.put_node(sample_node(id, "n", std::string(1'000'000, 'x')), more);
+    model_.remove_node(NodeId(id), fewer);
+  }
+  thread_->submit(std::move(more), model_.meta(1));
+  ASSERT_TRUE(thread_->drain());
+  disk.free = size_t{8} << 20;
+  thread_->submit(std::move(fewer), model_.meta(2));
+  ASSERT_TRUE(thread_->drain());
+  thread_->request_compaction();
+  ASSERT_TRUE(heard_.wait_for("no room to compact"));
+  disk.free = size_t{1} << 40;
+  EXPECT_TRUE(heard_.wait_for("compacted"));
+  thread_.reset();
 }
 
 TEST_F(StoreThreadTest, StoppingDoesNotWaitForSpaceAndLeavesThePreviousCheckpoint) {
