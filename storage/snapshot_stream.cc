@@ -217,7 +217,9 @@ Result<> SnapshotSink::write_pending(bool last) {
     const Result<> written = write_once(last);
     if (written) break;
     if (written.error().code != MDB_MAP_FULL) {
-      return written;
+      const auto file =
+          options_.files->open(unfinished() + "/" + std::string(kTreeFileName), {.write = true});
+      return file ? explain_short_write(written, **file) : written;
     }
     const size_t bytes = environment_->map_bytes() * 2;
     if (bytes > limits::kMapBytesMax) return broken("it does not fit in the largest map");

@@ -30,7 +30,7 @@ constexpr size_t kShortDiskBytes = size_t{640} * 1024 * 1024;
 // A checkpoint of this size frees so many pages that the next one should reuse them.
 constexpr size_t kLargeCheckpointEntries = 4'096;
 constexpr size_t kLargeCheckpointBytes = size_t{8} * 1024 * 1024;
-// LMDB reports a short write as EIO. The disk is full if it cannot give this much more.
+// The disk is full if a file cannot grow by this much.
 constexpr size_t kProbeBytes = size_t{1} * 1024 * 1024;
 constexpr int kAttemptsWithSpace = 3;
 
@@ -60,6 +60,12 @@ Result<Totals> read_totals(const lmdb::Transaction& transaction, const TableHand
 }
 
 }  // namespace
+
+Result<> explain_short_write(Result<> written, File& file) {
+  if (written || written.error().code != EIO) return written;
+  const Result<> probed = file.allocate(TRY(file.size()) + kProbeBytes);
+  return lacks_space(probed) ? probed : written;
+}
 
 Snapshot::~Snapshot() = default;
 
@@ -255,13 +261,10 @@ Result<> Store::with_recovery(const std::function<Result<>()>& write) {
   for (int attempt = 1;; ++attempt) {
     const size_t size = TRY(file_->size());
     Result<> done = make_writable().and_then(write);
+    done = explain_short_write(std::move(done), *file_);
     // LMDB does not write pages that it frees again, but earlier releases expect them in the file.
     if (done && file_->size().value_or(SIZE_MAX) < used_bytes()) file_->truncate(used_bytes());
     if (done || (!lacks_space(done) && done.error().code != EIO)) return done;
-    if (!lacks_space(done)) {
-      const Result<> probed = file_->allocate(TRY(file_->size()) + kProbeBytes);
-      if (lacks_space(probed)) done = probed;
-    }
     if (is_writable_ && environment_->begin_write()) {
       file_->truncate(std::max(size, used_bytes()));
     } else if (is_writable_) {  // LMDB refuses all transactions after a failed meta write.

@@ -176,6 +176,10 @@ class Store {
   std::unique_ptr<Sizes> sizes_ = std::make_unique<Sizes>();
 };
 
+// LMDB reports a short write as EIO. Returns kNoSpace instead of that result if LMDB's file cannot
+// grow. The file may be longer afterwards.
+[[nodiscard]] Result<> explain_short_write(Result<> written, File& file);
+
 // Name of LMDB's file within the folder of a tree.
 inline constexpr std::string_view kTreeFileName = "data.mdb";
 // Suffix of a tree that is being made; at start, of one whose creation was interrupted.

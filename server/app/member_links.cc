@@ -106,7 +106,7 @@ void MemberLinks::connect(Parts parts) {
               },
           .memory = [this] { return parts_->administration.stats().memory; }});
   parts.loop.set_peers(*mesh_, *snapshots_);
-  parts.administration.set_peers(*mesh_, parts.loop.peer_channels());
+  parts.administration.set_peers(*mesh_, parts.loop.peer_channels(), *snapshots_);
 }
 
 void MemberLinks::start(const replica::Replica& replica) {

@@ -25,7 +25,8 @@ void tell(zab::DiskSpace space) {
       return system::log(
           system::Event::kDiskFull, system::LogLevel::kError, "disk",
           "the disk is full: all writes except deletes are refused, unless the leader is another "
-          "member that has space. Reads and sessions continue. Free disk space or delete znodes");
+          "member that has space. Reads and sessions continue. Free disk space. Deleting znodes "
+          "helps only if no copy or snapshot shares the blocks of the data directory");
     case zab::DiskSpace::kNone:
       return system::log(system::Event::kDiskFull, system::LogLevel::kError, "disk",
                          "the disk is full and the reserve is used up: all writes and new sessions "

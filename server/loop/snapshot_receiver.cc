@@ -21,11 +21,20 @@ namespace {
 constexpr uint64_t kChunksPerReport = kSnapshotWindowChunks / 4;
 // What a znode takes in memory besides its name and data, generously.
 constexpr size_t kLoadedZnodeBytes = 200;
+// A tree that did not fit on the disk is requested again after this time.
+constexpr auto kPauseWithoutSpace = std::chrono::seconds(10);
+// The lack of space is reported for this long after the pause, until the next attempt has ended.
+constexpr auto kReportedAfterPause = std::chrono::seconds(30);
+
+// A tree takes about as much on the disk as in memory.
+size_t estimated_bytes(const storage::CheckpointMeta& meta) {
+  return meta.data_bytes + meta.znode_count * kLoadedZnodeBytes;
+}
 
 // Logs the cap that this server needs if the tree would fill its memory even without the old one.
 bool fits_beside_old_tree(const storage::CheckpointMeta& meta, const MemoryStats& memory) {
   if (memory.usable_bytes == 0) return true;
-  const size_t tree_bytes = meta.data_bytes + meta.znode_count * kLoadedZnodeBytes;
+  const size_t tree_bytes = estimated_bytes(meta);
   if (tree_bytes > memory.usable_bytes) {
     system::log_error(
         "memory", "the leader's tree may not fit into memory. Give this server more memory",
@@ -66,6 +75,7 @@ SnapshotReceiver::~SnapshotReceiver() { stop(); }
 void SnapshotReceiver::stop() {
   if (incoming_) incoming_->cancelled = true;
   incoming_.reset();
+  pause_.cancel();
   worker_.stop();
 }
 
@@ -79,16 +89,18 @@ bool SnapshotReceiver::begin(LinkId link, const peer::SnapshotBegin& part) {
   incoming_->link = link;
   incoming_->generation = ++last_generation_;
   incoming_->path = storage::tree_path(data_dir_, incoming_->generation);
+  incoming_->estimated_bytes =
+      storage::decode_checkpoint(part.meta()).map(estimated_bytes).value_or(0);
   system::log_info(
       "snapshot", "receiving a snapshot",
       {{"link", link.value()}, {"zxid", system::hex(part.zxid())}, {"tree", incoming_->path}});
   work(incoming_,
-       [this, zxid = Zxid(part.zxid()), meta = part.meta()](const IncomingPtr& incoming) {
-         auto sink = storage::SnapshotSink::create(incoming->path, options_, meta, self_);
-         if (!sink) return sink.error().what;
-         if ((*sink)->meta().zxid != zxid) return std::string("its zxid is not its checkpoint's");
-         incoming->sink = std::move(*sink);
-         return std::string();
+       [this, zxid = Zxid(part.zxid()),
+        meta = part.meta()](const IncomingPtr& incoming) -> Result<> {
+         auto sink = TRY(storage::SnapshotSink::create(incoming->path, options_, meta, self_));
+         if (sink->meta().zxid != zxid) return failure("its zxid is not its checkpoint's");
+         incoming->sink = std::move(sink);
+         return {};
        });
   return true;
 }
@@ -99,6 +111,11 @@ bool SnapshotReceiver::chunk(LinkId link, const peer::SnapshotChunk& part) {
   if (incoming_->ended || part.rows().size() > 2 * limits::kSnapshotChunkBytes ||
       ++incoming_->chunks - incoming_->chunks_stored > kSnapshotWindowChunks) {
     return false;
+  }
+  // The sender must get to its end, because its reader keeps its database from reusing pages.
+  if (incoming_->lacks_space) {
+    outside_.stored(link, incoming_->chunks_stored = incoming_->chunks);
+    return true;
   }
   storage::SnapshotPiece piece{part.number(), part.rows(), part.hash()};
   work(incoming_, [this, piece = std::move(piece)](const IncomingPtr& incoming) {
@@ -135,6 +152,33 @@ void SnapshotReceiver::cancel(LinkId link) {
   worker_.post([this, path = storage::tree_path(data_dir_, generation)] { remove(path); });
 }
 
+uint64_t SnapshotReceiver::unfitting_bytes() const {
+  const bool is_recent = std::chrono::steady_clock::now() < pause_.expiry() + kReportedAfterPause;
+  return is_recent ? unfitting_bytes_ : 0;
+}
+
+void SnapshotReceiver::discard(const Error& error) {
+  const LinkId link = incoming_->link;
+  if (error.kind != Error::kNoSpace) {
+    system::log_error("snapshot", "discarded a received snapshot", {{"why", error.what}});
+    cancel(link);
+    return outside_.broken(link, "its snapshot is broken: " + error.what);
+  }
+  unfitting_bytes_ = incoming_->estimated_bytes;
+  system::log_error("snapshot",
+                    "discarded a received snapshot, because it does not fit. Free disk space",
+                    {{"why", error.what}, {"neededBytes", unfitting_bytes_}});
+  incoming_->lacks_space = true;
+  worker_.post([incoming = incoming_] { incoming->sink.reset(); });
+  pause_.expires_after(kPauseWithoutSpace);
+  pause_.async_wait([this, link, incoming = incoming_](const asio::error_code& cancelled) {
+    if (cancelled || incoming_ != incoming) return;
+    cancel(link);
+    outside_.broken(link, "its snapshot does not fit on this server's disk");
+  });
+  outside_.stored(link, incoming_->chunks_stored = incoming_->chunks);
+}
+
 void SnapshotReceiver::reply(const IncomingPtr& incoming, std::function<void()> act) {
   asio::post(io_, [this, incoming, act = std::move(act)] {
     if (incoming_ == incoming) act();
@@ -144,23 +188,18 @@ void SnapshotReceiver::reply(const IncomingPtr& incoming, std::function<void()> 
 // ---- on the receiver's thread --------------------------------------------------------------
 
 void SnapshotReceiver::work(const IncomingPtr& incoming,
-                            std::function<std::string(const IncomingPtr&)> step) {
+                            std::function<Result<>(const IncomingPtr&)> step) {
   worker_.post([this, incoming, step = std::move(step)] {
     if (incoming->cancelled) return;
-    const std::string wrong = step(incoming);
-    if (wrong.empty()) return;
+    const Result<> done = step(incoming);
+    if (done) return;
     incoming->cancelled = true;  // what still waits is not worth anything
-    reply(incoming, [this, link = incoming->link, wrong] {
-      system::log_error("snapshot", "discarded a received snapshot", {{"why", wrong}});
-      cancel(link);
-      outside_.broken(link, "its snapshot is broken: " + wrong);
-    });
+    reply(incoming, [this, error = done.error()] { discard(error); });
   });
 }
 
-std::string SnapshotReceiver::take(const IncomingPtr& incoming,
-                                   const storage::SnapshotPiece& piece) {
-  if (auto added = incoming->sink->add(piece); !added) return added.error().what;
+Result<> SnapshotReceiver::take(const IncomingPtr& incoming, const storage::SnapshotPiece& piece) {
+  TRY(incoming->sink->add(piece));
   if (++incoming->chunks_taken % kChunksPerReport == 0) {
     reply(incoming, [this, incoming, chunks = incoming->chunks_taken] {
       incoming->chunks_stored = chunks;
@@ -170,9 +209,9 @@ std::string SnapshotReceiver::take(const IncomingPtr& incoming,
   return {};
 }
 
-std::string SnapshotReceiver::finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
-                                     const MemoryStats& memory) {
-  if (auto done = incoming->sink->finish(sums); !done) return done.error().what;
+Result<> SnapshotReceiver::finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
+                                  const MemoryStats& memory) {
+  TRY(incoming->sink->finish(sums));
   const storage::CheckpointMeta meta = incoming->sink->meta();
   incoming->sink.reset();
   auto snapshot = std::make_shared<replica::ReceivedSnapshot>();
@@ -180,9 +219,8 @@ std::string SnapshotReceiver::finish(const IncomingPtr& incoming, const storage:
   snapshot->generation = incoming->generation;
   snapshot->digest = system::hex(static_cast<int64_t>(meta.digest_low));
   if (fits_beside_old_tree(meta, memory)) {
-    auto tree = recovery::load_stored_tree(incoming->path);
-    if (!tree) return tree.error().what;
-    snapshot->state = std::make_unique<state::State>(std::move(tree->state));
+    auto tree = TRY(recovery::load_stored_tree(incoming->path));
+    snapshot->state = std::make_unique<state::State>(std::move(tree.state));
   } else {
     system::log_info("snapshot", "memory does not hold two trees, so the old one is freed first");
     snapshot->load = [path = incoming->path] { return load_installed_tree(path); };
@@ -191,6 +229,7 @@ std::string SnapshotReceiver::finish(const IncomingPtr& incoming, const storage:
   reply(incoming, [this, incoming, snapshot] {
     const LinkId link = incoming->link;
     received_[link] = incoming->generation;
+    unfitting_bytes_ = 0;
     incoming_.reset();
     outside_.received(link, std::move(*snapshot));
   });

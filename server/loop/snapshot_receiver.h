@@ -3,10 +3,14 @@
 // a tree that is never installed is removed. If the new state does not fit into memory beside the
 // old one, it is read only when it is installed, after the old one has been freed.
 //
+// If a tree does not fit on the disk, the rest of its stream is dropped, and its link is closed
+// only after a pause. Each new attempt may cost the ensemble an election.
+//
 // Loop thread only, except where marked.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -14,7 +18,9 @@
 #include <string>
 
 #include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
 
+#include "proto/base/error.h"
 #include "proto/base/worker.h"
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
@@ -50,6 +56,8 @@ class SnapshotReceiver {
   [[nodiscard]] bool chunk(LinkId link, const peer::SnapshotChunk& part);
   [[nodiscard]] bool end(LinkId link, const peer::SnapshotEnd& part);
   void cancel(LinkId link);
+  // Returns the approximate size of a tree that recently did not fit on the disk, or else 0.
+  [[nodiscard]] uint64_t unfitting_bytes() const;
   // Removes unfinished trees. No callback comes after it.
   void stop();
 
@@ -62,21 +70,23 @@ class SnapshotReceiver {
     // Loop.
     uint64_t chunks = 0;
     uint64_t chunks_stored = 0;
+    uint64_t estimated_bytes = 0;
     bool ended = false;
+    bool lacks_space = false;
     // Receiver's thread.
     std::unique_ptr<storage::SnapshotSink> sink;
     uint64_t chunks_taken = 0;
   };
   using IncomingPtr = std::shared_ptr<Incoming>;
 
-  // Runs the step on the receiver's thread unless the tree was cancelled. The step returns what is
-  // wrong, or nothing.
-  void work(const IncomingPtr& incoming, std::function<std::string(const IncomingPtr&)> step);
+  // Runs the step on the receiver's thread unless the tree was cancelled.
+  void work(const IncomingPtr& incoming, std::function<Result<>(const IncomingPtr&)> step);
+  void discard(const Error& error);
   void reply(const IncomingPtr& incoming, std::function<void()> act);
   // Receiver's thread.
-  std::string take(const IncomingPtr& incoming, const storage::SnapshotPiece& piece);
-  std::string finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
-                     const MemoryStats& memory);
+  Result<> take(const IncomingPtr& incoming, const storage::SnapshotPiece& piece);
+  Result<> finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
+                  const MemoryStats& memory);
   void remove(const std::string& path);
 
   asio::io_context& io_;
@@ -87,6 +97,8 @@ class SnapshotReceiver {
   const Outside outside_;
   IncomingPtr incoming_;                 // under way
   std::map<LinkId, uint64_t> received_;  // generations that are whole
+  asio::steady_timer pause_{io_};
+  uint64_t unfitting_bytes_ = 0;
   Worker worker_{"snapshot-recv"};
 };
 

@@ -45,9 +45,11 @@ class Administration final : public loop::Administrator, public admin::AdminSour
                  const system::Clock& clock);
 
   // Of a member of an ensemble; a single server has none.
-  void set_peers(const loop::PeerView& peers, const loop::PeerNet& channels) {
+  void set_peers(const loop::PeerView& peers, const loop::PeerNet& channels,
+                 const loop::SnapshotStore& snapshots) {
     peers_ = &peers;
     channels_ = &channels;
+    snapshots_ = &snapshots;
   }
 
   void set_memory(const loop::MemoryStats& memory) { memory_ = &memory; }
@@ -131,6 +133,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const loop::MemoryStats* memory_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
   const loop::PeerNet* channels_ = nullptr;
+  const loop::SnapshotStore* snapshots_ = nullptr;
   const std::vector<admin::CertificateStats>* certificates_ = nullptr;
   std::function<loop::HistoryStats()> history_;
   admin::Whitelist whitelist_;

@@ -182,12 +182,23 @@ class FullDiskTest(unittest.TestCase):
         first_segment = min((leader.data_dir / 'wal').glob('*.seg'))
         with WireClient(leader) as client:
             client.create('/large', b'')
+            for number in range(20):
+                client.create(f'/large/{number}', DATA)
             await_that(lambda: client.exchange(records.set_data('/large', DATA)).err == 0
                        and not first_segment.exists(), 'the leader drops what the follower lacks')
-        self.disks[full.number].fill()
+        disk = self.disks[full.number]
+        disk.fill()
+        # Some of the snapshot fits, so one of its writes is short.
+        os.truncate(disk.ballast, disk.ballast.stat().st_size - (1 << 20))
         full.launch()
         await_log(full, lambda text: 'discarded a received snapshot' in text or not full.is_alive())
         self.assertRegex(full.log_text(), 'discarded a received snapshot.*No space left')
+
+        def first_finding():
+            return run_tool('--servers', self.ensemble.hosts, 'doctor', code=7).out.splitlines()[0]
+
+        await_that(lambda: "no room for the leader's snapshot of about" in first_finding(),
+                   first_finding)
         self.disks[full.number].free()
         self.ensemble.await_all_serve()
         with WireClient(full) as own:

@@ -104,6 +104,7 @@ enum class Cause : uint8_t {
 
   // Disks
   kDiskUnwritable,
+  kDiskUnwritableSnapshot,
   kDiskFull,
   kDiskFullSessions,
   kDiskFullRecorded,

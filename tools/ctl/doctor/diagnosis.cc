@@ -132,7 +132,13 @@ class Diagnosis : doctor::Findings {
       if (report.is_foreign) {
         cause = Cause::kEnsembleDiffers;
       } else if (report.is_wal_full) {
+        is_short_of_disk_ = true;
         cause = Cause::kDiskUnwritable;
+      } else if (report.unfitting_snapshot_bytes) {
+        is_short_of_disk_ = true;
+        add(Cause::kDiskUnwritableSnapshot, report,
+            {{"neededBytes", *report.unfitting_snapshot_bytes}});
+        continue;
       } else if (report.is_waiting) {
         cause = is_cut_off(report) ? Cause::kServerCutOff : Cause::kServerWaits;
       } else if (report.is_unknown()) {

@@ -30,8 +30,8 @@ constexpr Advice kVotersBack =
 constexpr Advice kOwnDisk =
     "check the disk with `iostat -x 1`, and give dataDir or dataLogDir a dedicated disk";
 constexpr Advice kMakeSpace =
-    "free disk space, or delete znodes (`topoctl du /` shows the largest); writes resume "
-    "automatically";
+    "free disk space; writes resume automatically. Deleting znodes (`topoctl du /` shows the "
+    "largest) helps only if no copy or snapshot shares the blocks of the data directory";
 constexpr Advice kFreeMemory =
     "delete znodes (`topoctl du /` shows the largest), stop the client that holds the watches or "
     "sessions (`topoctl top`), or raise the memory cap and send SIGHUP";
@@ -470,7 +470,15 @@ constexpr CauseRow kRows[] = {
      "resumes automatically",
      CauseSet(kDiskFull, kDiskLow, kQuorumLost, kServerWaits, kLeaderChanged, kQuorumThin,
               kCellAtRisk, kServerLags, kConnectionsRefused)},
-    {kDiskFull, own_id("disk.full", "writes fail until there is free space; reads continue"),
+    {kDiskUnwritableSnapshot, same_id(kDiskUnwritable), kProblem,
+     "the server cannot catch up, because its disk has no room for the leader's snapshot of about "
+     "{neededBytes}",
+     "free that much disk space on that machine, or enlarge the disk. The server then resumes "
+     "automatically",
+     CauseSet(kDiskLow, kQuorumLost, kServerCutOff, kServerWaits, kLinkLost, kLeaderChanged,
+              kQuorumThin, kCellAtRisk, kServerLags, kConnectionsRefused)},
+    {kDiskFull,
+     own_id("disk.full", "writes fail until there is free space; existing sessions can read"),
      kProblem,
      "the server refuses all writes except deletes: its disk, or the disks of too many members, "
      "are full",

@@ -73,7 +73,9 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
       // A frozen member is reported as unavailable, not as lagging.
       if (!member.is_timed_out) member.lag_ms = other.number("learner_behind_ms_" + id).value_or(0);
     }
-    if (member.is_waiting && member.lags() && !member.stalled_wal_ms)
+    const bool is_blocked =
+        member.stalled_wal_ms || member.is_wal_full || member.unfitting_snapshot_bytes;
+    if (member.is_waiting && member.lags() && !is_blocked)
       member.unreachable = "it is still synchronizing with the leader";
     if (member.has_leader() && member.mode != "standalone") {
       watch_catch_up(member, committed, since, asking);
