@@ -117,6 +117,8 @@ class StoppedFileSystemTest(unittest.TestCase):
         daemon = subprocess.Popen(['bindfs', '-f', '-o', 'attr_timeout=0,entry_timeout=0', backing,
                                    server.data_dir], stderr=subprocess.DEVNULL)
         self.addCleanup(daemon.wait, STOP_DEADLINE)
+        # A mount namespace that another test makes meanwhile keeps the mount, and so the daemon.
+        self.addCleanup(daemon.kill)
         await_that(lambda: server.data_dir.is_mount() or daemon.poll() is not None, 'bindfs mounts')
         if not server.data_dir.is_mount():
             self.skipTest('FUSE cannot be mounted')
