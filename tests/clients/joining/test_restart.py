@@ -40,7 +40,8 @@ class Restart(MachinesCase):
         before = third.pids()
         third.pause()
         restart = third.begin('--request-timeout', 1, 'member', 'restart')
-        self.assertIn('may be due to an election', restart.stderr.readline())
+        # The reason varies, because the other two may still be electing a leader.
+        self.assertIn('Server 3 waits', restart.stderr.readline())
         self.assertEqual(restart.wait(DEADLINE), 0)
         self.assertNotIn(third.pids(), ([], before))
 
