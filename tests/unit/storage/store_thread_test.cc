@@ -79,6 +79,17 @@ class StoreThreadTest : public ::testing::Test {
     };
     thread_ = std::make_unique<StoreThread>(std::move(store), options, std::move(callbacks));
   }
+  // Submits checkpoint 1 with so many znodes of 1 MB. Returns a checkpoint that deletes them.
+  Checkpoint submit_megabytes(uint64_t count) {
+    Checkpoint more;
+    Checkpoint fewer;
+    for (uint64_t id = 200; id < 200 + count; ++id) {
+      model_.put_node(sample_node(id, "n", std::string(1'000'000, 'x')), more);
+      model_.remove_node(NodeId(id), fewer);
+    }
+    thread_->submit(std::move(more), model_.meta(1));
+    return fewer;
+  }
   void submit(int64_t zxid) {
     Checkpoint checkpoint;
     for (uint64_t id = 1; id <= 20; ++id) {
@@ -233,13 +244,7 @@ TEST_F(StoreThreadTest, OnAFullDiskDeletesHereAndThereMakeSpace) {
 
 TEST_F(StoreThreadTest, ATreeThatIsMostlyFreePagesIsCompactedOnceItIsQuiet) {
   start({.scrub_slice = std::chrono::milliseconds(1)});
-  Checkpoint more;
-  Checkpoint fewer;
-  for (uint64_t id = 200; id < 220; ++id) {
-    model_.put_node(sample_node(id, "n", std::string(1'000'000, 'x')), more);
-    model_.remove_node(NodeId(id), fewer);
-  }
-  thread_->submit(std::move(more), model_.meta(1));
+  Checkpoint fewer = submit_megabytes(20);
   ASSERT_TRUE(thread_->drain());
   thread_->submit(std::move(fewer), model_.meta(2));
   ASSERT_TRUE(heard_.wait_for("compacted"));
@@ -254,13 +259,7 @@ TEST_F(StoreThreadTest, ARequestThatFindsNoRoomDoesNotPostponeTheAutomaticCompac
   store_options.files = &disk;
   start({.scrub_slice = std::chrono::milliseconds(1), .slices_between_compactions = UINT64_MAX},
         store_options);
-  Checkpoint more;
-  Checkpoint fewer;
-  for (uint64_t id = 200; id < 300; ++id) {
-    model_.put_node(sample_node(id, "n", std::string(1'000'000, 'x')), more);
-    model_.remove_node(NodeId(id), fewer);
-  }
-  thread_->submit(std::move(more), model_.meta(1));
+  Checkpoint fewer = submit_megabytes(100);
   ASSERT_TRUE(thread_->drain());
   disk.free = size_t{8} << 20;
   thread_->submit(std::move(fewer), model_.meta(2));
