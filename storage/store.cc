@@ -218,11 +218,20 @@ size_t Store::step_bytes(size_t tree_bytes) const {
   return std::min(options_.extend_bytes, std::max(tree_bytes / 8, kTreeExtendBytesMin));
 }
 
+// If all reader slots are taken, this is 0 until a later call.
+size_t Store::reusable_bytes() const {
+  return is_writable_ ? environment_->free_pages().value_or(0) * page_bytes_ : 0;
+}
+
 Result<> Store::extend_file() {
   const bool is_first = file_bytes_ == 0;
   file_bytes_ = TRY(file_->size());
   free_bytes_ = options_.files->free_bytes(dir_).value_or(INT64_MAX);
-  const size_t step = step_bytes(used_bytes());
+  // Free pages serve as the step, because a longer file would take the space for their compaction.
+  const size_t whole_step = step_bytes(used_bytes());
+  uses_free_pages_ =
+      used_bytes() >= pages_.all() * page_bytes_ + whole_step && reusable_bytes() >= whole_step;
+  const size_t step = uses_free_pages_ ? 0 : whole_step;
   const size_t reserved = used_bytes() + space().reserve_bytes();
   const size_t available = file_bytes_ + free_bytes_;
   const size_t limit =
@@ -282,9 +291,11 @@ Result<> Store::write(const Checkpoint& checkpoint, const CheckpointMeta& meta) 
   TRY(environment_->forget_dead_readers());
   const bool is_large = checkpoint.entries() >= kLargeCheckpointEntries ||
                         checkpoint.bytes() >= kLargeCheckpointBytes;
+  const size_t pages_before = pages_.all();
   while (true) {
     const Result<> written = write_once(checkpoint, meta);
-    if (written && (is_limited || is_large)) return settle();
+    const bool has_shrunk = pages_before >= pages_.all() + kLargeCheckpointBytes / page_bytes_;
+    if (written && (is_limited || is_large || has_shrunk)) return settle();
     if (!fills_map(written)) return written;
     if (!is_limited) {
       if (map_bytes_ * 2 > limits::kMapBytesMax) {
@@ -410,11 +421,9 @@ void Store::note_sizes(bool is_commit_done) {
   const bool is_full = lacks_step_ || was_refused_ || !is_writable_;
   // A disk that has refused to give more may still report free space: there are quotas.
   const size_t disk_bytes = is_full ? 0 : free_bytes_ - std::min(free_bytes_, kLogBytes);
-  // Free pages in the file only matter once the disk is full. If all reader slots are taken, the
-  // next commit counts them.
-  const size_t free_pages = is_full && is_writable_ ? environment_->free_pages().value_or(0) : 0;
-  const size_t in_file_bytes =
-      file_bytes_ - std::min(file_bytes_, used_bytes) + free_pages * page_bytes_;
+  // Free pages only matter if the file has no step.
+  const size_t in_file_bytes = file_bytes_ - std::min(file_bytes_, used_bytes) +
+                               (is_full || uses_free_pages_ ? reusable_bytes() : 0);
   // A compacted file gets a reserve and a step again.
   const size_t live_bytes = pages_.all() * page_bytes_;
   const size_t compacted_bytes = live_bytes + space().reserve_bytes() + step_bytes(live_bytes);

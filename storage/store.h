@@ -145,6 +145,7 @@ class Store {
   Result<> open_environment(Access access, bool is_new_file = false);
   Result<> make_writable();
   [[nodiscard]] size_t step_bytes(size_t tree_bytes) const;
+  [[nodiscard]] size_t reusable_bytes() const;
   Result<> extend_file();
   Result<> with_recovery(const std::function<Result<>()>& write);
   Result<> write(const Checkpoint& checkpoint, const CheckpointMeta& meta);
@@ -162,10 +163,11 @@ class Store {
   std::unique_ptr<File> file_;  // This is data.mdb.
   bool is_writable_ = false;
   size_t file_bytes_ = 0;
-  size_t free_bytes_ = 0;     // The disk had so much at the last `prepare`.
-  bool may_grow_ = true;      // The file may take more of the disk.
-  bool lacks_step_ = false;   // The file could not be extended in advance.
-  bool was_refused_ = false;  // The last commit found no space.
+  size_t free_bytes_ = 0;         // The disk had so much at the last `prepare`.
+  bool may_grow_ = true;          // The file may take more of the disk.
+  bool lacks_step_ = false;       // The file could not be extended in advance.
+  bool was_refused_ = false;      // The last commit found no space.
+  bool uses_free_pages_ = false;  // Free pages take the place of the step.
   size_t page_bytes_ = 0;
   size_t map_bytes_ = options_.map_bytes;  // The map is smaller while the file may not grow.
   TreePages pages_;

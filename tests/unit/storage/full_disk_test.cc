@@ -267,6 +267,40 @@ TEST_F(FileSizeTest, LeavesTheLastFreeSpaceToTheLog) {
   EXPECT_LE(file_bytes(), before + 30 * kMiB);
 }
 
+TEST_F(FileSizeTest, TakesNoStepWhileFreePagesCanServeAsOne) {
+  Checkpoint large;
+  Checkpoint fewer;
+  for (uint64_t id = 1; id <= 800; ++id) {
+    model_.put_node(sample_node(id, "name", std::string(100'000, 'x')), large);
+  }
+  write(large);
+  for (uint64_t id = 2; id <= 800; ++id) model_.remove_node(NodeId(id), fewer);
+  write(fewer);
+  const size_t before = file_bytes();
+  for (const size_t free_mib : {60U, 0U}) {
+    disk_.free = free_mib * kMiB;
+    ASSERT_TRUE(store_->prepare());
+    EXPECT_EQ(file_bytes(), before);
+    EXPECT_FALSE(store_->space().is_full);
+    EXPECT_GT(store_->space().room_bytes, 70 * kMiB);
+  }
+  write(put_up_to(40'000));
+  EXPECT_EQ(file_bytes(), before);
+  EXPECT_TRUE(store_->space().is_full) << "the remaining free pages are less than a step";
+  expect_stored();
+}
+
+TEST_F(FileSizeTest, TakesItsStepWhileAReaderKeepsTheFreePages) {
+  write(put_up_to(60'000));
+  const auto reader = store_->snapshot();
+  Checkpoint fewer;
+  for (uint64_t id = 2; id <= 60'000; ++id) model_.remove_node(NodeId(id), fewer);
+  write(fewer);
+  disk_.free = 300 * kMiB;
+  ASSERT_TRUE(store_->prepare());
+  EXPECT_GT(file_bytes(), store_->used_bytes() + 50 * kMiB);
+}
+
 TEST_F(FileSizeTest, OfAnEarlierReleaseIsCutAtTheStart) {
   write(put_up_to(100));
   store_.reset();
