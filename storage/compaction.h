@@ -22,7 +22,7 @@ namespace topod::storage {
 [[nodiscard]] bool has_space_to_compact(const Store& store);
 
 // Returns the size of the pages that were dropped. After an error, and if it is cancelled, the
-// store is used as before.
+// store is used as before. `is_cancelled` is called before each piece is copied.
 Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled = {});
 
 }  // namespace topod::storage

@@ -168,8 +168,12 @@ Result<> SnapshotSink::open_environment() {
   const auto left_over = TRY(files.exists(unfinished()));
   if (left_over) TRY(remove_folder(files, unfinished()));
   TRY(files.make_dir(unfinished()));
-  auto environment = TRY(lmdb::Environment::open(unfinished(), {.map_bytes = options_.map_bytes}));
-  environment_.emplace(std::move(environment));
+  auto environment = lmdb::Environment::open(unfinished(), {.map_bytes = options_.map_bytes});
+  if (!environment) {
+    static_cast<void>(remove_folder(files, unfinished()));
+    return tl::unexpected(environment.error());
+  }
+  environment_.emplace(std::move(*environment));
   return {};
 }
 

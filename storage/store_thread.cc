@@ -176,9 +176,13 @@ void StoreThread::compact() {
     return stopping_;
   };
   Result<size_t> freed = 0;
+  quiet_slices_ = 0;
   if (is_worth_compacting(store_)) {
-    if (has_space_to_compact(store_)) resting_slices_ = options_.slices_between_compactions;
-    freed = storage::compact(store_, is_cancelled);
+    // An attempt that fails before it copies anything is cheap, so it causes no rest.
+    freed = storage::compact(store_, [&] {
+      resting_slices_ = options_.slices_between_compactions;
+      return is_cancelled();
+    });
   } else if (store_.space().is_full) {
     freed = failure(Error::kNoSpace, store_.dir() + ": the disk is full, and few pages are free");
   }

@@ -54,7 +54,7 @@ std::string not_serving_text(Word word, const Stats& stats) {
   // These two say why, and show which members are blank and whose data are the latest.
   text += "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
   if (stats.disk_space == zab::DiskSpace::kNone) text += "Disk full: the WAL cannot be written\n";
-  if (const uint64_t bytes = stats.unfitting_snapshot_bytes; bytes > 0) {
+  if (const uint64_t bytes = stats.rejected_snapshot_bytes; bytes > 0) {
     text += "No room for a snapshot: " + std::to_string(bytes) + " bytes\n";
   }
   return text;

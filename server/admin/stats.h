@@ -145,9 +145,9 @@ struct Stats {
 
   // ---- disks ---------------------------------------------------------------------------------
   zab::DiskSpace disk_space = zab::DiskSpace::kEnough;
-  uint64_t unfitting_snapshot_bytes = 0;  // The leader's tree did not fit on the disk.
-  bool is_fuller_than_others = false;     // it refuses writes that another member accepts
-  bool has_lost_data_directory = false;   // it was deleted while the server ran
+  uint64_t rejected_snapshot_bytes = 0;  // The leader's tree did not fit on the disk.
+  bool is_fuller_than_others = false;    // it refuses writes that another member accepts
+  bool has_lost_data_directory = false;  // it was deleted while the server ran
   loop::FlushStats flushes;
   uint64_t log_queued_bytes = 0;
   Histogram checkpoint_us;

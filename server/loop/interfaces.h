@@ -315,7 +315,7 @@ class SnapshotStore {
   // The link is gone: ends its transfers and removes an unfinished tree.
   virtual void cancel(LinkId link) = 0;
   // Returns the approximate size of a tree that recently did not fit on the disk, or else 0.
-  [[nodiscard]] virtual uint64_t unfitting_bytes() const { return 0; }
+  [[nodiscard]] virtual uint64_t rejected_bytes() const { return 0; }
 };
 
 }  // namespace topod::loop

@@ -32,7 +32,7 @@ class SnapshotAdapter final : public SnapshotStore {
   void send(LinkId link) override;
   bool receive(LinkId link, const peer::Message& part) override;
   void cancel(LinkId link) override;
-  [[nodiscard]] uint64_t unfitting_bytes() const override { return receiver_.unfitting_bytes(); }
+  [[nodiscard]] uint64_t rejected_bytes() const override { return receiver_.rejected_bytes(); }
   // To be called before the tree is stopped.
   void stop();
 

@@ -152,9 +152,9 @@ void SnapshotReceiver::cancel(LinkId link) {
   worker_.post([this, path = storage::tree_path(data_dir_, generation)] { remove(path); });
 }
 
-uint64_t SnapshotReceiver::unfitting_bytes() const {
+uint64_t SnapshotReceiver::rejected_bytes() const {
   const bool is_recent = std::chrono::steady_clock::now() < pause_.expiry() + kReportedAfterPause;
-  return is_recent ? unfitting_bytes_ : 0;
+  return is_recent ? rejected_bytes_ : 0;
 }
 
 void SnapshotReceiver::discard(const Error& error) {
@@ -164,10 +164,10 @@ void SnapshotReceiver::discard(const Error& error) {
     cancel(link);
     return outside_.broken(link, "its snapshot is broken: " + error.what);
   }
-  unfitting_bytes_ = incoming_->estimated_bytes;
+  rejected_bytes_ = incoming_->estimated_bytes;
   system::log_error("snapshot",
                     "discarded a received snapshot, because it does not fit. Free disk space",
-                    {{"why", error.what}, {"neededBytes", unfitting_bytes_}});
+                    {{"why", error.what}, {"neededBytes", rejected_bytes_}});
   incoming_->lacks_space = true;
   worker_.post([incoming = incoming_] { incoming->sink.reset(); });
   pause_.expires_after(kPauseWithoutSpace);
@@ -229,7 +229,7 @@ Result<> SnapshotReceiver::finish(const IncomingPtr& incoming, const storage::Sn
   reply(incoming, [this, incoming, snapshot] {
     const LinkId link = incoming->link;
     received_[link] = incoming->generation;
-    unfitting_bytes_ = 0;
+    rejected_bytes_ = 0;
     incoming_.reset();
     outside_.received(link, std::move(*snapshot));
   });

@@ -57,7 +57,7 @@ class SnapshotReceiver {
   [[nodiscard]] bool end(LinkId link, const peer::SnapshotEnd& part);
   void cancel(LinkId link);
   // Returns the approximate size of a tree that recently did not fit on the disk, or else 0.
-  [[nodiscard]] uint64_t unfitting_bytes() const;
+  [[nodiscard]] uint64_t rejected_bytes() const;
   // Removes unfinished trees. No callback comes after it.
   void stop();
 
@@ -98,7 +98,7 @@ class SnapshotReceiver {
   IncomingPtr incoming_;                 // under way
   std::map<LinkId, uint64_t> received_;  // generations that are whole
   asio::steady_timer pause_{io_};
-  uint64_t unfitting_bytes_ = 0;
+  uint64_t rejected_bytes_ = 0;
   Worker worker_{"snapshot-recv"};
 };
 

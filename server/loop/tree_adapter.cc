@@ -128,7 +128,9 @@ void TreeAdapter::start(storage::Store store) {
   };
   callbacks.on_compaction = [this, post](const Result<size_t>& freed) {
     post([this, freed] {
-      log_compaction(freed);
+      // An automatic attempt that lacks inodes or quota is repeated every few seconds.
+      const bool failed_before = std::exchange(has_compaction_failed_, !freed);
+      if (freed || !failed_before || !awaiting_compaction_.empty()) log_compaction(freed);
       for (const auto& answer : std::exchange(awaiting_compaction_, {}))
         answer(freed.map([](size_t) {}));
     });

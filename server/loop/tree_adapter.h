@@ -168,6 +168,7 @@ class TreeAdapter final : public TreeStore {
   size_t page_bytes_ = 0;
   std::vector<Compacted> asking_compaction_;    // They wait for the next checkpoint to begin.
   std::vector<Compacted> awaiting_compaction_;  // They wait for the store thread.
+  bool has_compaction_failed_ = false;
   size_t replay_callbacks_ = 0;  // still to come, for checkpoints that the replay waited for
   bool is_requested_ = false;
   bool busy_ = false;

@@ -186,7 +186,7 @@ admin::Stats Administration::stats() const {
       .memory = memory_ == nullptr ? loop::MemoryStats{} : *memory_,
 
       .disk_space = zab.disk_space(),
-      .unfitting_snapshot_bytes = snapshots_ == nullptr ? 0 : snapshots_->unfitting_bytes(),
+      .rejected_snapshot_bytes = snapshots_ == nullptr ? 0 : snapshots_->rejected_bytes(),
       .is_fuller_than_others = zab.is_fuller_than_others(),
       .has_lost_data_directory = !files().missing_file.empty(),
       .flushes = log_.flushes(),

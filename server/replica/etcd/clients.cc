@@ -38,8 +38,8 @@ constexpr std::string_view kServing("\x08\x01", 2);
 constexpr std::string_view kNotServing("\x08\x02", 2);
 constexpr etcd::Refusal kNoSpaceToCompact{
     etcd::kResourceExhausted,
-    "no space was freed, because the disk is full or has no room for a copy of the live data. New "
-    "writes reuse any free pages of the database. Run topoctl doctor"};
+    "no space was freed, because the disk is full, or lacks the space or the inodes for a copy of "
+    "the live data. New writes reuse any free pages of the database. Run topoctl doctor"};
 constexpr etcd::Refusal kCompactionFailed{
     etcd::kFailedPrecondition,
     "no space was freed, because the database could not be copied. The server's log says why"};

@@ -117,6 +117,7 @@ enum class Cause : uint8_t {
   kDiskLowInodes,
   kDiskQuarantine,
   kDiskCompaction,
+  kDiskCompactionInodes,
 
   // Leaders and peer connections
   kMembersChanged,

@@ -22,6 +22,8 @@ namespace {
 constexpr int64_t kFreeWarningBytes = int64_t{2} * 1024 * 1024 * 1024;
 constexpr double kFreeWarningShare = 0.1;
 constexpr int64_t kFreeWarningInodes = 100;
+// A compaction creates a directory and two files.
+constexpr int64_t kCompactionInodes = 3;
 // Of the memory limit, which is 80 % of the usable memory.
 constexpr int64_t kMemoryWarningPercent = 75;
 constexpr double kFlushWarningMs = 50;
@@ -134,10 +136,10 @@ class Diagnosis : doctor::Findings {
       } else if (report.is_wal_full) {
         is_short_of_disk_ = true;
         cause = Cause::kDiskUnwritable;
-      } else if (report.unfitting_snapshot_bytes) {
+      } else if (report.rejected_snapshot_bytes) {
         is_short_of_disk_ = true;
         add(Cause::kDiskUnwritableSnapshot, report,
-            {{"neededBytes", *report.unfitting_snapshot_bytes}});
+            {{"neededBytes", *report.rejected_snapshot_bytes}});
         continue;
       } else if (report.is_waiting) {
         cause = is_cut_off(report) ? Cause::kServerCutOff : Cause::kServerWaits;
@@ -522,10 +524,13 @@ class Diagnosis : doctor::Findings {
     }
     const int64_t needs = report.number("compaction_needs_bytes").value_or(0);
     const int64_t lacks = needs - report.number("data_disk_free_bytes").value_or(needs);
-    if (lacks <= 0) return;
-    add(Cause::kDiskCompaction, report,
-        {{"freesBytes", report.number("compaction_frees_bytes").value_or(0)},
-         {"lacksBytes", lacks}});
+    const int64_t frees = report.number("compaction_frees_bytes").value_or(0);
+    const int64_t inodes = report.number("disk_free_inodes").value_or(kCompactionInodes);
+    if (lacks > 0) {
+      add(Cause::kDiskCompaction, report, {{"freesBytes", frees}, {"lacksBytes", lacks}});
+    } else if (frees > 0 && inodes < kCompactionInodes) {
+      add(Cause::kDiskCompactionInodes, report, {{"freesBytes", frees}});
+    }
   }
 
   // As in ZooKeeper, `conf` names the directory of the database, which lies in the data directory.

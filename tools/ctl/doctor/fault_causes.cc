@@ -516,6 +516,9 @@ constexpr CauseRow kRows[] = {
     {kDiskCompaction, own_id("disk.compaction"), kNote,
      "the database is mostly free pages, but the disk has no room to compact it",
      "free {lacksBytes} more; the server then returns {freesBytes} automatically"},
+    {kDiskCompactionInodes, same_id(kDiskCompaction), kNote,
+     "the database is mostly free pages, but the disk lacks the inodes to compact it",
+     "delete small files of other programs; the server then returns {freesBytes} automatically"},
 
     // Leaders and peer connections
     {kMembersChanged, own_id("members.changed"), kNote, "the membership changed to {members}", "",

@@ -74,7 +74,7 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
       if (!member.is_timed_out) member.lag_ms = other.number("learner_behind_ms_" + id).value_or(0);
     }
     const bool is_blocked =
-        member.stalled_wal_ms || member.is_wal_full || member.unfitting_snapshot_bytes;
+        member.stalled_wal_ms || member.is_wal_full || member.rejected_snapshot_bytes;
     if (member.is_waiting && member.lags() && !is_blocked)
       member.unreachable = "it is still synchronizing with the leader";
     if (member.has_leader() && member.mode != "standalone") {

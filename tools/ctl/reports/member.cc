@@ -132,7 +132,7 @@ void read_status_line(const std::string& line, MemberReport& report) {
   } else if (const auto stalled = after("Stalled WAL: ", line)) {
     report.stalled_wal_ms = leading_number(*stalled);
   } else if (const auto size = after("No room for a snapshot: ", line)) {
-    report.unfitting_snapshot_bytes = leading_number(*size);
+    report.rejected_snapshot_bytes = leading_number(*size);
   } else if (line.starts_with("Last refused")) {
     report.last_refused = line;
   }
@@ -192,7 +192,7 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
     if (report.is_waiting) report.unreachable = "it is running but has no leader";
     if (report.stalled_wal_ms)
       report.unreachable = "it is running, but writes to its WAL have stalled";
-    if (report.unfitting_snapshot_bytes)
+    if (report.rejected_snapshot_bytes)
       report.unreachable = "it is running, but its disk has no room for the leader's snapshot";
     if (report.is_wal_full) report.unreachable = "it is running, but its disk is full";
     if (report.awaits_data) {

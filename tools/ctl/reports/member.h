@@ -88,7 +88,7 @@ struct MemberReport {
   std::optional<int64_t> stalled_wal_ms;  // The pending fsync has taken this long, over a second.
   bool is_wal_full = false;  // The server is not serving, and its WAL has no space for an entry.
   // The server is not serving, because a snapshot of about this size does not fit on its disk.
-  std::optional<int64_t> unfitting_snapshot_bytes;
+  std::optional<int64_t> rejected_snapshot_bytes;
   std::vector<PeerReport> peers;
   std::string last_refused;    // the line about the last peer that it refused, only for display
   bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
