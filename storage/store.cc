@@ -227,10 +227,11 @@ Result<> Store::extend_file() {
   const bool is_first = file_bytes_ == 0;
   file_bytes_ = TRY(file_->size());
   free_bytes_ = options_.files->free_bytes(dir_).value_or(INT64_MAX);
-  // Free pages serve as the step, because a longer file would take the space for their compaction.
+  // Free pages serve as the step if a longer file could take the space for their compaction.
+  const size_t live_bytes = pages_.all() * page_bytes_;
   const size_t whole_step = step_bytes(used_bytes());
   uses_free_pages_ =
-      used_bytes() >= pages_.all() * page_bytes_ + whole_step && reusable_bytes() >= whole_step;
+      free_bytes_ < live_bytes + kLogBytes && reusable_bytes() >= std::max(live_bytes, whole_step);
   const size_t step = uses_free_pages_ ? 0 : whole_step;
   const size_t reserved = used_bytes() + space().reserve_bytes();
   const size_t available = file_bytes_ + free_bytes_;
@@ -419,11 +420,12 @@ void Store::note_sizes(bool is_commit_done) {
   sizes_->used_bytes = used_bytes;
   sizes_->map_bytes = map_bytes_;
   const bool is_full = lacks_step_ || was_refused_ || !is_writable_;
-  // A disk that has refused to give more may still report free space: there are quotas.
-  const size_t disk_bytes = is_full ? 0 : free_bytes_ - std::min(free_bytes_, kLogBytes);
+  // Only a step shows that the reported free space is usable, because there may be a quota.
+  const bool has_step = !is_full && !uses_free_pages_;
+  const size_t disk_bytes = has_step ? free_bytes_ - std::min(free_bytes_, kLogBytes) : 0;
   // Free pages only matter if the file has no step.
-  const size_t in_file_bytes = file_bytes_ - std::min(file_bytes_, used_bytes) +
-                               (is_full || uses_free_pages_ ? reusable_bytes() : 0);
+  const size_t in_file_bytes =
+      file_bytes_ - std::min(file_bytes_, used_bytes) + (has_step ? 0 : reusable_bytes());
   // A compacted file gets a reserve and a step again.
   const size_t live_bytes = pages_.all() * page_bytes_;
   const size_t compacted_bytes = live_bytes + space().reserve_bytes() + step_bytes(live_bytes);

@@ -274,15 +274,16 @@ TEST_F(FileSizeTest, TakesNoStepWhileFreePagesCanServeAsOne) {
     model_.put_node(sample_node(id, "name", std::string(100'000, 'x')), large);
   }
   write(large);
-  for (uint64_t id = 2; id <= 800; ++id) model_.remove_node(NodeId(id), fewer);
+  for (uint64_t id = 21; id <= 800; ++id) model_.remove_node(NodeId(id), fewer);
   write(fewer);
   const size_t before = file_bytes();
-  for (const size_t free_mib : {60U, 0U}) {
+  for (const size_t free_mib : {129U, 60U, 0U}) {
     disk_.free = free_mib * kMiB;
     ASSERT_TRUE(store_->prepare());
     EXPECT_EQ(file_bytes(), before);
     EXPECT_FALSE(store_->space().is_full);
     EXPECT_GT(store_->space().room_bytes, 70 * kMiB);
+    EXPECT_LT(store_->space().room_bytes, before - kMiB) << "a quota may forbid more";
   }
   write(put_up_to(40'000));
   EXPECT_EQ(file_bytes(), before);
@@ -296,7 +297,7 @@ TEST_F(FileSizeTest, TakesItsStepWhileAReaderKeepsTheFreePages) {
   Checkpoint fewer;
   for (uint64_t id = 2; id <= 60'000; ++id) model_.remove_node(NodeId(id), fewer);
   write(fewer);
-  disk_.free = 300 * kMiB;
+  disk_.free = 120 * kMiB;
   ASSERT_TRUE(store_->prepare());
   EXPECT_GT(file_bytes(), store_->used_bytes() + 50 * kMiB);
 }
