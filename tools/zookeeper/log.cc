@@ -70,7 +70,11 @@ Result<LogReader::End> LogReader::examine_end() {
     }
     at += *possible;
     const auto record = TRY(record_at(at));
-    if (record) return End::kDamaged;
+    if (record) {
+      // A running server may have completed the last record during this search.
+      window_.clear();
+      return TRY(record_at(offset_)) ? End::kClean : End::kDamaged;
+    }
     ++at;
   }
 }

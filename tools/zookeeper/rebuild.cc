@@ -50,7 +50,9 @@ class Rebuilder {
       return read_snapshot(std::move(stream), begun.tree);
     });
     if (!shown) {
-      report_(snapshot.path + " is left out: " + shown.error().what);
+      const bool is_being_written =
+          source_.is_running && snapshot.path == files_.snapshots.back().path;
+      if (!is_being_written) report_(snapshot.path + " is left out: " + shown.error().what);
       return std::nullopt;
     }
     if (!readable_) readable_ = snapshot;
@@ -120,7 +122,7 @@ class Rebuilder {
                       begun.snapshot, applied.value(), files_.log_dir, replay.last_read().value()));
     }
     if (replay.applied() < shown && !accept_mixture) {
-      if (files_.log_dir.empty()) return std::nullopt;
+      if (files_.log_dir.empty() || source_.is_running) return std::nullopt;
       report_(
           fmt::format("{} shows changes up to zxid {:#x}, but the log ends at {:#x}: the changes "
                       "in between are lost",
@@ -131,7 +133,8 @@ class Rebuilder {
     begun.zxid = std::max(replay.applied(), shown);
     begun.time_ms = replay.time_ms();
     begun.may_lack_writes = source_.without_lost || files_.logs.empty();
-    if (!files_.snapshots.empty() && files_.snapshots.back().zxid > begun.zxid) {
+    if (!source_.is_running && !files_.snapshots.empty() &&
+        files_.snapshots.back().zxid > begun.zxid) {
       begun.may_lack_writes = true;
       report_(fmt::format("{} could not be used, and the log ends at {:#x}: later changes are lost",
                           files_.snapshots.back().path, begun.zxid.value()));

@@ -19,6 +19,9 @@ struct Source {
   // Also if something is missing, with what can be had: all that came before it, or as a last
   // resort a snapshot without the changes that were made while it was written.
   bool without_lost = false;
+  // The server still writes these files. Its newest snapshot may be unfinished, or ahead of the
+  // log, because a follower applies a commit before its own log has it. Neither is a loss.
+  bool is_running = false;
 };
 
 struct Rebuilt {

@@ -100,6 +100,22 @@ TEST_F(Rebuild, ASnapshotThatShowsMoreThanTheLogHasGivesWayToTheOneBefore) {
   EXPECT_THAT(said_, ElementsAre(HasSubstr("up to zxid 0x9, but the log ends at 0x3")));
 }
 
+TEST_F(Rebuild, TheNewestSnapshotOfARunningServerMayBeUnfinishedOrAheadOfTheLog) {
+  const auto expect_no_loss = [this] {
+    const auto found = rebuild({.data_dir = data_dir_, .log_dir = data_dir_, .is_running = true},
+                               [](const std::string& what) { ADD_FAILURE() << what; });
+    ASSERT_TRUE(found) << found.error().what;
+    EXPECT_FALSE(found->may_lack_writes);
+    EXPECT_EQ(found->zxid, Zxid(3));
+  };
+  write_snapshot("snapshot.1", {1});
+  write_log("log.1", {1, 2, 3});
+  write_snapshot("snapshot.5", {1, 2, 3, 4, 5, 6});
+  expect_no_loss();
+  write_bytes(folder_ / "version-2/snapshot.5", "");
+  expect_no_loss();
+}
+
 TEST_F(Rebuild, WithoutACompleteOneAMixtureIsTakenOnRequestOnly) {
   write_snapshot("snapshot.2", {1, 2, 9});
   write_log("log.2", {2, 3});

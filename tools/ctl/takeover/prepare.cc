@@ -331,7 +331,8 @@ class Preparer {
   }
 
   Result<void> rehearse() {
-    const zookeeper::Source source{config_.data_dir, config_.log_dir};
+    const zookeeper::Source source{
+        .data_dir = config_.data_dir, .log_dir = config_.log_dir, .is_running = true};
     TRY(must_have_memory(source));
     const auto began = Clock::now();
     auto converted = TRY(read_zookeeper(
