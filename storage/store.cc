@@ -218,7 +218,7 @@ size_t Store::step_bytes(size_t tree_bytes) const {
   return std::min(options_.extend_bytes, std::max(tree_bytes / 8, kTreeExtendBytesMin));
 }
 
-// If all reader slots are taken, this is 0 until a later call.
+// Returns the size of the free pages that no reader needs, or 0 while all reader slots are taken.
 size_t Store::reusable_bytes() const {
   return is_writable_ ? environment_->free_pages().value_or(0) * page_bytes_ : 0;
 }

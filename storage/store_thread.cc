@@ -178,7 +178,7 @@ void StoreThread::compact() {
   Result<size_t> freed = 0;
   quiet_slices_ = 0;
   if (is_worth_compacting(store_)) {
-    // An attempt that fails before it copies anything is cheap, so it causes no rest.
+    // An attempt that fails before it copies anything is cheap, and does not delay the next one.
     freed = storage::compact(store_, [&] {
       resting_slices_ = options_.slices_between_compactions;
       return is_cancelled();

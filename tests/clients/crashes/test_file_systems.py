@@ -308,32 +308,6 @@ class FullXfsTest(OnFullFileSystem):
         await_log(self.server, 'compacted the on-disk database')
 
     @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
-    def test_a_compaction_waits_for_inodes(self):
-        # With these settings, the server removes no file meanwhile.
-        self.server.config.update(historyDays=0, logRetainBytes=1 << 30)
-        self.mount_image('mkfs.ext4', '-N', '200')
-        self.server.start()
-        with WireClient(self.server) as client:
-            for number in range(60):
-                client.create(f'/{number}', LARGE)
-        self.server.restart()
-        with WireClient(self.server) as client:
-            client.create('/kept')
-            small_files = []
-            while os.statvfs(self.disk).f_favail > 2:
-                small_files.append(self.disk / str(len(small_files)))
-                small_files[-1].touch()
-            for number in range(60):
-                client.delete(f'/{number}')
-        self.assertIn('inodes', etcdctl(self.server.address, 'defrag').stderr)
-        self.assertEqual(list(self.server.data_dir.glob('*.new')), [])
-        self.assertIn('lacks the inodes to compact',
-                      run_tool('--servers', self.server.address, 'doctor', code=7).out)
-        for path in small_files:
-            path.unlink()
-        await_log(self.server, 'compacted the on-disk database')
-
-    @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
     def test_defrag_fails_on_a_full_disk_where_it_frees_nothing(self):
         self.start_on('xfs')
         self.fill()
@@ -428,3 +402,32 @@ class FullBtrfsTest(OnFullFileSystem):
         process = self.server.process
         self.server.stop()
         self.assertEqual(process.returncode, 0)
+
+
+class NoInodesTest(OnOwnFileSystem):
+
+    @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
+    def test_a_compaction_waits_for_inodes(self):
+        # With these settings, the server removes no file meanwhile.
+        self.server.config.update(historyDays=0, logRetainBytes=1 << 30)
+        self.mount_image('mkfs.ext4', '-N', '200')
+        self.server.start()
+        with WireClient(self.server) as client:
+            for number in range(60):
+                client.create(f'/{number}', LARGE)
+        self.server.restart()
+        with WireClient(self.server) as client:
+            client.create('/kept')
+            small_files = []
+            while os.statvfs(self.disk).f_favail > 2:
+                small_files.append(self.disk / str(len(small_files)))
+                small_files[-1].touch()
+            for number in range(60):
+                client.delete(f'/{number}')
+        self.assertIn('inodes', etcdctl(self.server.address, 'defrag').stderr)
+        self.assertEqual(list(self.server.data_dir.glob('*.new')), [])
+        self.assertIn('lacks the inodes to compact',
+                      run_tool('--servers', self.server.address, 'doctor', code=7).out)
+        for path in small_files:
+            path.unlink()
+        await_log(self.server, 'compacted the on-disk database')
