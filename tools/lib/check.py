@@ -49,6 +49,7 @@ TIERS = {'quick': stages_of('quick'), 'extended': stages_of('quick', 'extended')
 # The lines by which TAP and GoogleTest report one test case.
 OUTCOMES = {'passed': r'ok (?!.* # SKIP)|\[       OK \]',
             'failed': r'not ok |\[  FAILED  \].* \(\d+ ms\)$'}
+FAILED_CASE = rf'^(?:{OUTCOMES["failed"]}).*(?:\n# .*)?'
 SKIPS = (r'^ok \d+ (?P<name>.*) # SKIP(?P<reason>.*)',
          r'(?:: Skipped\n(?P<reason>(?:.*\n)*?))?\[  SKIPPED \] (?P<name>.*) \(\d+ ms\)$')
 
@@ -119,12 +120,19 @@ def execute(run: Run) -> collections.Counter[str]:
          *([] if run.is_full_size else ['--no-suite=full_size'])],
         cwd=ROOT, stdin=subprocess.DEVNULL, check=False).returncode
     counts: collections.Counter[str] = collections.Counter()
+    failures: list[str] = []
     # Meson appends the name of the setup to the name of the log.
     for path in log.parent.glob(f'check-{setup}.json'):
         for line in path.read_text().splitlines():
             test = json.loads(line)
             counts += count_cases(test['name'], test['result'], test['stdout'])
+            if test['result'] not in ('OK', 'SKIP'):
+                failures.append(f'{test["name"]}: {test["result"]}')
+                failures += re.findall(FAILED_CASE, test['stdout'], re.MULTILINE)
         path.rename(log)
+    # The details are far above, so the end of a long log repeats the names and the causes.
+    for failure in failures:
+        print(f'failed: {failure}', flush=True)
     if not counts['failed'] and (status or not counts.total()):
         counts['failed'] = 1
     return counts

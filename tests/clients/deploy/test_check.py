@@ -25,6 +25,13 @@ test('plain', sh, args : ['-c', 'true'], suite : 'sim')
 test('large', sh, args : ['-c', 'true'], suite : ['sim', 'full_size'])
 """
 TWO_PASS = "printf '1..3\\nok 1 a\\nok 2 b\\nok 3 c # SKIP a sanitizer\\n'"
+BROKEN_SUITE = """import sys, unittest
+from harness import report
+class Broken(unittest.TestCase):
+    def runTest(self):
+        return {}['equal']
+report.run(Broken(), 'broken', tap=sys.stdout)
+"""
 GTEST_SKIPS = """echo '[ RUN      ] Port.Six
 ../port_test.cc:7: Skipped
 no IPv6
@@ -76,6 +83,14 @@ class Counting(SmallProject):
     def test_a_failed_case_fails_the_check(self):
         done = check(self.here, 'source', source="printf '1..2\\nok 1 a\\nnot ok 2 b\\n'")
         self.assert_ends(done, 1, '1 passed, 1 failed')
+
+    def test_the_output_ends_with_the_failed_cases_and_their_causes(self):
+        (self.here / 'broken.py').write_text(BROKEN_SUITE)
+        done = check(self.here, 'source', source=f'PYTHONPATH={REPOSITORY}/tests/clients '
+                                                 f'{sys.executable} broken.py')
+        self.assert_ends(done, 1, '0 passed, 1 failed')
+        self.assertEqual(done.stdout.splitlines()[-4:-2],
+                         ['failed: not ok 1 __main__.Broken.runTest', "# KeyError: 'equal'"])
 
     def test_a_runner_that_dies_after_its_cases_fails_the_check(self):
         done = check(self.here, 'source', source=f'{TWO_PASS}; exit 9')

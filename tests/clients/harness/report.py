@@ -6,6 +6,7 @@ what they had said last.
 
 import contextlib
 import functools
+import re
 import time
 import unittest
 import xml.etree.ElementTree as xml
@@ -18,6 +19,7 @@ from .wire import four_letter
 ANSWER_DEADLINE = 5
 MAX_ANSWER = 2000
 LOG_LINES = 30
+MAX_SUMMARY = 600
 
 
 def _answer(server, word):
@@ -128,6 +130,13 @@ def write_junit(result, name, path):
     xml.ElementTree(suite).write(path, encoding='utf-8', xml_declaration=True)
 
 
+def _summary(traceback):
+    """Returns the lines of the tests in a traceback, and its exception, as one line."""
+    places = re.findall(r'^  File ".*/tests/(.*)", line (\d+)', traceback, re.MULTILINE)
+    exception = re.search(r'^[\w.]+(Error|Exception|Expired|Loss)\b.*', traceback, re.MULTILINE)
+    return ' '.join([*map(':'.join, places[-3:]), exception[0] if exception else traceback])
+
+
 def write_tap(result, stream):
     """The Test Anything Protocol, which Meson reads. Details of failures are on stderr."""
     print(f'1..{len(result.records)}', file=stream)
@@ -136,6 +145,8 @@ def write_tap(result, stream):
                         for words in (test_id, text))
         print('ok' if outcome in ('passed', 'skipped') else 'not ok', number, name,
               *(['# SKIP', reason] if outcome == 'skipped' else []), file=stream, flush=True)
+        if outcome in ('failure', 'error'):
+            print('#', _printable(_summary(text))[:MAX_SUMMARY], file=stream, flush=True)
 
 
 def run(suite, name, junit=None, verbosity=1, fail_fast=False, tap=None):

@@ -27,8 +27,9 @@ class Mirror:
     def __init__(self, source, target, *arguments, output='json'):
         words = [topoctl_binary(), '-o', output, 'mirror', '--every', '0.1', source.address,
                  target.address, *arguments]
+        # The pipes have no buffer, because `communicate` skips what `readline` has read ahead.
         self.process = subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE,
-                                        stderr=subprocess.PIPE, text=True,
+                                        stderr=subprocess.PIPE, bufsize=0,
                                         env={'PATH': os.environ['PATH'], 'HOME': '/nonexistent'})
         self.reports = []
 
@@ -45,7 +46,7 @@ class Mirror:
         while time.monotonic() < deadline:
             line = self.process.stdout.readline()
             if not line:
-                raise AssertionError(f'it has ended: {self.process.communicate()[1]}')
+                raise AssertionError(f'it has ended: {self.process.communicate()[1].decode()}')
             self.reports.append(json.loads(line))
             if holds(self.reports[-1]):
                 return self.reports[-1]
@@ -73,7 +74,7 @@ class Mirror:
 
     def end(self, code=0):
         """Its last line of standard output, and standard error."""
-        out, err = self.process.communicate(timeout=DEADLINE)
+        out, err = map(bytes.decode, self.process.communicate(timeout=DEADLINE))
         if code is not None and self.process.returncode != code:
             raise AssertionError(f'ended with {self.process.returncode}, not {code}: {err}')
         self.reports += [json.loads(line) for line in out.splitlines()]
@@ -194,10 +195,10 @@ class Following(unittest.TestCase):
         other = self.mirror('--overwrite')
         self.assertEqual(other.await_complete()['pid'], other.process.pid)
         mirror = self.mirror('--overwrite', output='table')
-        told = mirror.process.stderr.readline()
+        told = mirror.process.stderr.readline().decode()
         self.assertIn(f'`kill -USR1 {mirror.process.pid}` compares both sides', told)
         subprocess.run(re.search('`(kill -USR2 .*?)`', told)[1], shell=True, check=True)
-        self.assertIn(' equals ', mirror.process.communicate(timeout=DEADLINE)[0])
+        self.assertIn(b' equals ', mirror.process.communicate(timeout=DEADLINE)[0])
         other.await_complete()
 
     def test_polling_finds_the_same(self):
