@@ -122,6 +122,11 @@ class Machine:
         await_that(lambda: self.tool('--request-timeout', 1, 'ls', '/', code=None).code == 0,
                    lambda: f'it serves: {self.log_text()[-3000:]}')
 
+    def await_history(self):
+        """The first base is written at idle priority, so a busy machine delays it."""
+        await_that(lambda: self.tool('get', '/', '--at', '0s', code=None).code == 0,
+                   'the member has a history')
+
     def await_peer_port(self):
         """A single server opens its peer port after it has begun to serve clients."""
         def is_open():

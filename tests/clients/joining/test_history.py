@@ -29,6 +29,8 @@ class Story(MachinesCase):
     def test_a_deleted_keyspace_is_attributed_and_comes_back(self):
         machines = self.three()
         first, second, third = machines
+        for machine in machines:
+            machine.await_history()
         vtctld_files, vtorc_files = self.files(first, 'vtctld'), self.files(first, 'vtorc')
         vtctld = self.kazoo([first], vtctld_files, 'vtctld')
         watcher = self.kazoo([third], vtorc_files, 'vtorc')

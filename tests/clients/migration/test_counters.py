@@ -8,6 +8,7 @@ from harness.codes import Err, Flags, Op, Perms, WatchMode
 from harness.ensemble import Ensemble
 from harness.server import Apache, Topod
 from harness.wire import WireClient
+from topoctl.test_history import await_base
 from topoctl.tool import make_path, run_tool
 
 from .tools import MigrationCase, count_up, cut_over, next_number, set_counter
@@ -21,6 +22,7 @@ class Counters(MigrationCase):
     def setUp(self):
         self.source = self.start(Topod())
         await_writes([self.source])
+        await_base(self.source)
 
     def add_queues(self, *values):
         for value in values:

@@ -72,11 +72,17 @@ class HistoryCase(PageCase, DeploymentCase):
     def setUp(self):
         super().setUp()
         self.line = self.top.init('--deployment', 'prod')
+        self.top.await_history()
         self.environment = self.workstation('alice', '--admin')
         self.vtctld = self.client('vtctld')
         for path, data in vitess_records().items():
             if path.startswith(KEYSPACES):
                 self.vtctld.create(path, data, makepath=True)
+
+    def cell(self, name):
+        machine = super().cell(name)
+        machine.await_history()
+        return machine
 
     def workstation(self, name, *access):
         """The environment of a user who has a context and a certificate, but no member's files."""
