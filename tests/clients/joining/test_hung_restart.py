@@ -33,7 +33,8 @@ class HungRestart(MachinesCase):
         self.addCleanup(tracer.kill)
         if not tracer.stdout.readline():
             self.skipTest('this user may not trace the server')
-        restart = third.begin('--request-timeout', 1, 'member', 'restart')
+        # The wait for the server to catch up begins only after the stop.
+        restart = third.begin('--request-timeout', 1, 'member', 'restart', '--wait', STOP_SECONDS)
         out, err = restart.communicate(timeout=STOP_SECONDS + DEADLINE)
         self.assertEqual(restart.returncode, 0, err)
         self.assertIn('has caught up', out)

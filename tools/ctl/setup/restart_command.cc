@@ -185,16 +185,13 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
       TRY(await_safe_stop(context, id, options.wait_s));
     }
   }
-  const auto began = std::chrono::steady_clock::now();
   if (restarts) TRY(service.restart(std::max(options.wait_s, kRestartWaitMinS)));
-  const std::chrono::duration<double> spent = std::chrono::steady_clock::now() - began;
   Result<void> running;
   const Servers servers = TRY(find_servers(context));
-  const auto reports =
-      poll_members(servers, options.wait_s - spent.count(), [&](const auto& latest) {
-        running = service.must_run();
-        return !running || why_not_caught_up(latest, id).empty();
-      });
+  const auto reports = poll_members(servers, options.wait_s, [&](const auto& latest) {
+    running = service.must_run();
+    return !running || why_not_caught_up(latest, id).empty();
+  });
   TRY(running);
   if (const std::string why = why_not_caught_up(reports, id); !why.empty()) {
     return failure(ExitCode::kFindings,
