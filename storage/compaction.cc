@@ -17,17 +17,12 @@ constexpr size_t kLeastRequestedBytes = size_t{1} * 1024 * 1024;
 constexpr size_t kLeftFreeDuringCopyBytes = size_t{16} * 1024 * 1024;
 constexpr size_t kCopiedPieceBytes = size_t{256} * 1024;
 
-size_t live_bytes(const Store& store) {
-  const StoreSpace space = store.space();
-  return space.pages.all() * space.page_bytes;
-}
-
 Result<> copy_rows(const Store& store, const std::string& to,
                    const std::function<bool()>& is_cancelled) {
   auto snapshot = TRY(store.snapshot());
   auto source = TRY(SnapshotSource::open(std::move(snapshot), kCopiedPieceBytes));
   // This map is small, because the address space may be limited.
-  const size_t map_bytes = 2 * live_bytes(store) + kLeastFreedBytes;
+  const size_t map_bytes = 2 * store.space().copy_bytes + kLeastFreedBytes;
   const auto sink = TRY(SnapshotSink::create(
       to, {.map_bytes = map_bytes, .files = store.options().files}, source.meta()));
   for (SnapshotPiece piece; !is_cancelled || !is_cancelled();) {
@@ -40,14 +35,19 @@ Result<> copy_rows(const Store& store, const std::string& to,
 }  // namespace
 
 bool is_mostly_free(const Store& store) {
-  return store.used_bytes() > 2 * live_bytes(store) + kLeastFreedBytes;
+  return store.used_bytes() > 2 * store.space().copy_bytes + kLeastFreedBytes;
 }
 
 bool is_worth_compacting(const Store& store) {
-  return store.space().reclaimable_bytes > std::max(live_bytes(store) / 8, kLeastRequestedBytes);
+  const StoreSpace space = store.space();
+  return space.reclaimable_bytes > std::max(space.copy_bytes / 8, kLeastRequestedBytes);
 }
 
-size_t bytes_to_compact(const Store& store) { return live_bytes(store) + kLeftFreeDuringCopyBytes; }
+size_t bytes_to_compact(const Store& store) {
+  const StoreSpace space = store.space();
+  const size_t bytes = space.copy_bytes + kLeftFreeDuringCopyBytes;
+  return bytes - std::min(bytes, space.spare_bytes);
+}
 
 bool has_space_to_compact(const Store& store) {
   const auto free = store.options().files->free_bytes(store.dir());
@@ -56,10 +56,12 @@ bool has_space_to_compact(const Store& store) {
 
 Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled) {
   TRY(store.check_path());
+  if (has_space_to_compact(store)) store.release_step();
+  // Blocks that a snapshot of the file system shares have not come free.
   if (!has_space_to_compact(store)) {
     return failure(Error::kNoSpace, store.dir() + ": the disk has no room for a copy of its " +
-                                        std::to_string(live_bytes(store) >> 20) +
-                                        " MiB of live pages");
+                                        std::to_string(store.space().copy_bytes >> 20) +
+                                        " MiB of live data");
   }
   FileSystem& files = *store.options().files;
   const size_t before = store.used_bytes();

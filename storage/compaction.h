@@ -1,4 +1,4 @@
-// Rewrites a stored tree without its free pages, which LMDB never returns to the disk.
+// Rewrites a stored tree without its empty space, which LMDB never returns to the disk.
 //
 // The rows are copied into a new file, which then takes the place of the old one by a rename. A
 // crash or a full disk leaves one of the two, and both hold the same checkpoint. Only the thread
@@ -13,7 +13,8 @@
 
 namespace topod::storage {
 
-// True if clearly more than half of the pages are free. Updates alone never free so many.
+// True if a copy would take clearly less than half of the used pages. Updates that keep the size of
+// the values never lead to that.
 [[nodiscard]] bool is_mostly_free(const Store& store);
 // True if a compaction would shorten the file noticeably.
 [[nodiscard]] bool is_worth_compacting(const Store& store);

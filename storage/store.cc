@@ -33,6 +33,8 @@ constexpr size_t kLargeCheckpointBytes = size_t{8} * 1024 * 1024;
 // The disk is full if a file cannot grow by this much.
 constexpr size_t kProbeBytes = size_t{1} * 1024 * 1024;
 constexpr int kAttemptsWithSpace = 3;
+// A leaf holds so much besides the value of a znode's row: its key, and LMDB's header and index.
+constexpr size_t kZnodeRowOverheadBytes = 18;
 
 bool lacks_space(const Result<>& done) { return !done && done.error().kind == Error::kNoSpace; }
 bool fills_map(const Result<>& done) { return !done && done.error().code == MDB_MAP_FULL; }
@@ -59,6 +61,17 @@ Result<Totals> read_totals(const lmdb::Transaction& transaction, const TableHand
   return *totals;
 }
 
+Result<CheckpointMeta> read_meta(const lmdb::Transaction& transaction, const TableHandles& tables,
+                                 const std::string& where) {
+  const auto row = TRY(transaction.get(tables[static_cast<size_t>(Table::kMeta)], kCheckpointKey));
+  if (!row || !row_is_intact(Table::kMeta, kCheckpointKey, *row)) {
+    return damaged(where + ": no intact checkpoint row");
+  }
+  const auto meta = decode_checkpoint(*row);
+  if (!meta) return damaged(where + ": " + meta.error().what);
+  return *meta;
+}
+
 }  // namespace
 
 Result<> explain_short_write(Result<> written, File& file) {
@@ -73,16 +86,7 @@ Snapshot::Pass::~Pass() {
   if (gate != nullptr) gate->leave();
 }
 
-Result<CheckpointMeta> Snapshot::meta() const {
-  const auto row =
-      TRY(transaction_.get(tables_[static_cast<size_t>(Table::kMeta)], kCheckpointKey));
-  if (!row || !row_is_intact(Table::kMeta, kCheckpointKey, *row)) {
-    return damaged(where_ + ": no intact checkpoint row");
-  }
-  const auto meta = decode_checkpoint(*row);
-  if (!meta) return damaged(where_ + ": " + meta.error().what);
-  return *meta;
-}
+Result<CheckpointMeta> Snapshot::meta() const { return read_meta(transaction_, tables_, where_); }
 
 Result<Totals> Snapshot::totals() const { return read_totals(transaction_, tables_, where_); }
 
@@ -149,7 +153,10 @@ Result<> Store::open_environment(Access access, bool is_new_file) {
   }
   const TableHandles tables = TRY(open_tables(transaction, access == Access::kCreate));
   pages_ = TRY(count_pages(transaction, tables));
-  if (access != Access::kCreate) totals_ = TRY(read_totals(transaction, tables, dir_));
+  if (access != Access::kCreate) {
+    totals_ = TRY(read_totals(transaction, tables, dir_));
+    data_bytes_ = TRY(read_meta(transaction, tables, dir_)).data_bytes;
+  }
   TRY(transaction.commit());
   is_writable_ = writes;
   page_bytes_ = environment.page_bytes();
@@ -223,15 +230,39 @@ size_t Store::reusable_bytes() const {
   return is_writable_ ? environment_->free_pages().value_or(0) * page_bytes_ : 0;
 }
 
+// LMDB merges leaves only when they are three quarters empty. A copy fills them, to two thirds at
+// least if the rows have similar sizes. The leaves of Table::kData hold only two rows each anyway.
+size_t Store::copy_bytes() const {
+  const auto rows = [this](Table table) { return totals_.rows[static_cast<size_t>(table)]; };
+  const size_t row_bytes =
+      data_bytes_ + rows(Table::kAcls) * kRowBytesMax +
+      (rows(Table::kNodes) + rows(Table::kSessions)) * (kNodeHeaderBytes + kZnodeRowOverheadBytes);
+  const size_t leaves = std::min(pages_.leaf, kTableCount + row_bytes * 3 / 2 / page_bytes_);
+  return (leaves + pages_.data + pages_.branch) * page_bytes_;
+}
+
+size_t Store::spare_bytes() const {
+  const size_t kept_bytes =
+      round_up(used_bytes() + space().reserve_bytes() + kTreeExtendBytesMin, page_bytes_);
+  return uses_free_pages_ ? file_bytes_ - std::min(file_bytes_, kept_bytes) : 0;
+}
+
+void Store::release_step() {
+  const size_t bytes = spare_bytes();
+  if (bytes == 0) return;
+  file_bytes_ -= bytes;
+  file_->truncate(file_bytes_);
+  note_sizes();
+}
+
 Result<> Store::extend_file() {
   const bool is_first = file_bytes_ == 0;
   file_bytes_ = TRY(file_->size());
   free_bytes_ = options_.files->free_bytes(dir_).value_or(INT64_MAX);
   // Free pages serve as the step if a longer file could take the space for their compaction.
-  const size_t live_bytes = pages_.all() * page_bytes_;
   const size_t whole_step = step_bytes(used_bytes());
-  uses_free_pages_ =
-      free_bytes_ < live_bytes + kLogBytes && reusable_bytes() >= std::max(live_bytes, whole_step);
+  uses_free_pages_ = free_bytes_ < copy_bytes() + kLogBytes && used_bytes() >= 2 * copy_bytes() &&
+                     reusable_bytes() >= whole_step;
   const size_t step = uses_free_pages_ ? 0 : whole_step;
   const size_t reserved = used_bytes() + space().reserve_bytes();
   const size_t available = file_bytes_ + free_bytes_;
@@ -382,6 +413,7 @@ Result<> Store::finish(lmdb::Transaction& transaction, RowWriter& writer,
   TRY(transaction.commit());
   totals_ = writer.totals();
   pages_ = pages;
+  data_bytes_ = meta.data_bytes;
   sizes_->used_bytes = environment_->used_pages() * page_bytes_;
   return {};
 }
@@ -427,13 +459,16 @@ void Store::note_sizes(bool is_commit_done) {
   const size_t in_file_bytes =
       file_bytes_ - std::min(file_bytes_, used_bytes) + (has_step ? 0 : reusable_bytes());
   // A compacted file gets a reserve and a step again.
-  const size_t live_bytes = pages_.all() * page_bytes_;
-  const size_t compacted_bytes = live_bytes + space().reserve_bytes() + step_bytes(live_bytes);
+  const size_t copied_bytes = copy_bytes();
+  const size_t compacted_bytes = copied_bytes + space().reserve_bytes() + step_bytes(copied_bytes);
+  const size_t released_bytes = spare_bytes();
   const size_t excess_bytes =
       file_bytes_ == 0 ? SIZE_MAX : file_bytes_ - std::min(file_bytes_, compacted_bytes);
   const std::lock_guard lock(sizes_->mutex);
   sizes_->space = {.is_full = is_full,
-                   .reclaimable_bytes = std::min(used_bytes - live_bytes, excess_bytes),
+                   .reclaimable_bytes = std::min(used_bytes - copied_bytes, excess_bytes),
+                   .copy_bytes = copied_bytes,
+                   .spare_bytes = released_bytes,
                    .room_bytes = is_writable_ ? in_file_bytes + disk_bytes : 0,
                    .expected_bytes = is_commit_done ? 0 : sizes_->space.expected_bytes,
                    .pages = pages_,

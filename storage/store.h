@@ -106,6 +106,8 @@ class Store {
   // On a full disk, frees some of the pages that deletes have left half empty. Returns false once
   // there is nothing more to gain.
   Result<bool> pack();
+  // Returns the file's step to the disk if free pages can take its place.
+  void release_step();
   // Takes over the files of another tree, which must hold the same checkpoint. Open snapshots go on
   // reading the old file.
   Result<> replace_files(const std::string& from_dir);
@@ -146,6 +148,8 @@ class Store {
   Result<> make_writable();
   [[nodiscard]] size_t step_bytes(size_t tree_bytes) const;
   [[nodiscard]] size_t reusable_bytes() const;
+  [[nodiscard]] size_t copy_bytes() const;
+  [[nodiscard]] size_t spare_bytes() const;
   Result<> extend_file();
   Result<> with_recovery(const std::function<Result<>()>& write);
   Result<> write(const Checkpoint& checkpoint, const CheckpointMeta& meta);
@@ -171,6 +175,7 @@ class Store {
   size_t page_bytes_ = 0;
   size_t map_bytes_ = options_.map_bytes;  // The map is smaller while the file may not grow.
   TreePages pages_;
+  size_t data_bytes_ = 0;  // The names and the data of all znodes have this size.
   TableHandles tables_{};
   Totals totals_;
   LeafPacker packer_;

@@ -18,6 +18,10 @@ struct StoreSpace {
   bool is_full = false;
   // A compaction would shorten the file by at least so much.
   size_t reclaimable_bytes = 0;
+  // A compaction would write about so much. Deletes may leave the live pages mostly empty.
+  size_t copy_bytes = 0;
+  // `Store::release_step` would return so much to the disk.
+  size_t spare_bytes = 0;
   // Space for checkpoints in the file and on the disk, including the reserve.
   size_t room_bytes = 0;
   // The part of `room_bytes` that the commit in progress may take.

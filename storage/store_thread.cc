@@ -179,10 +179,18 @@ void StoreThread::compact() {
   quiet_slices_ = 0;
   if (is_worth_compacting(store_)) {
     // An attempt that fails before it copies anything is cheap, and does not delay the next one.
+    bool has_begun = false;
     freed = storage::compact(store_, [&] {
-      resting_slices_ = options_.slices_between_compactions;
+      has_begun = true;
       return is_cancelled();
     });
+    if (has_begun) {
+      const bool lacked_space = !freed && freed.error().kind == Error::kNoSpace;
+      const uint64_t longest = options_.slices_between_compactions;
+      retry_slices_ =
+          lacked_space ? std::min(longest, std::max(2 * retry_slices_, options_.quiet_slices)) : 0;
+      resting_slices_ = lacked_space ? retry_slices_ : longest;
+    }
   } else if (store_.space().is_full) {
     freed = failure(Error::kNoSpace, store_.dir() + ": the disk is full, and few pages are free");
   }

@@ -1,5 +1,5 @@
 // The thread that owns the store: writes checkpoints, and between them scrubs all rows at a slow
-// pace, compacts a tree that is mostly free pages and, on a full disk, packs what deletes have
+// pace, compacts a tree that is mostly empty and, on a full disk, packs what deletes have
 // left. One checkpoint is under way at a time; meanwhile the owner gathers the next.
 //
 // One other thread, the loop, calls the public functions; the callbacks run on the store thread
@@ -34,9 +34,10 @@ struct StoreThreadOptions {
   std::chrono::milliseconds scrub_period{limits::kScrubPeriodMs};  // 0: nothing is scrubbed
   std::chrono::milliseconds scrub_slice{1'000};
   std::chrono::milliseconds look_for_space_after{500};  // on a full disk
-  // A tree that is mostly free pages is compacted once it has had few writes for so many slices.
+  // A tree that is mostly empty is compacted once it has had few writes for so many slices.
   uint64_t quiet_slices = 10;
-  // After a copy was begun, so many slices pass before the next one.
+  // After a copy was begun, so many slices pass before the next one. After a copy that ran out of
+  // space, the pause starts at `quiet_slices` and doubles up to this limit.
   uint64_t slices_between_compactions = 300;
   bool has_thread = true;
 };
@@ -111,8 +112,9 @@ class StoreThread {
   Clock::time_point look_at_;
   bool may_pack_ = false;        // there is more to win
   size_t committed_bytes_ = 0;   // since the last slice of the scrub
-  uint64_t quiet_slices_ = 0;    // in a row, in which the tree was mostly free pages
+  uint64_t quiet_slices_ = 0;    // in a row, in which the tree was mostly empty
   uint64_t resting_slices_ = 0;  // until the next compaction may begin
+  uint64_t retry_slices_ = 0;    // the last pause after a copy that ran out of space
   bool trim_due_ = false;
 
   mutable std::mutex mutex_;

@@ -219,7 +219,7 @@ class Auditor {
   virtual void audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) = 0;
 };
 
-// Both numbers are 0 unless the stored tree is mostly free pages.
+// Both numbers are 0 unless the stored tree is mostly empty.
 struct DueCompaction {
   uint64_t frees_bytes = 0;
   uint64_t needs_bytes = 0;  // of free disk space

@@ -291,17 +291,40 @@ class FullXfsTest(OnFullFileSystem):
             client.set_data('/kept', b'again')
         self.assertEqual(four_letter(self.server, 'isro'), 'rw')
 
-    def test_doctor_says_what_a_compaction_lacks(self):
+    def delete_most_on_a_full_disk(self):
+        """A compaction then needs about 70 MiB, of which the file's step has 24 to 52."""
         self.server.config['logRetainBytes'] = 0
         self.start_on('xfs')
-        for number in range(140):
+        for number in range(200):
             self.client.create(f'/{number}', LARGE)
         self.server.restart()
         self.fill()
         with WireClient(self.server) as client:
-            for number in range(100):
+            for number in range(140):
                 client.delete(f'/{number}')
         self.fill()
+
+    def test_a_compaction_uses_the_space_of_the_files_step(self):
+        self.delete_most_on_a_full_disk()
+        os.truncate(self.ballast, self.ballast.stat().st_size - (55 << 20))
+        await_log(self.server, 'compacted the on-disk database')
+
+    def test_scattered_deletes_return_their_space(self):
+        self.server.config['logRetainBytes'] = 0
+        self.start_on('xfs')
+        batches = [range(first, first + 500) for first in range(0, 90_000, 500)]
+        for batch in batches:
+            self.client.multi(*(records.create(f'/{number}', bytes(1_000)) for number in batch))
+        for batch in batches:
+            self.client.multi(*(records.delete(f'/{number}') for number in batch
+                                if number % 10 >= 3))
+        await_log(self.server, 'compacted the on-disk database')
+        self.server.restart(graceful=False)
+        with WireClient(self.server) as client:
+            self.assertEqual(len(client.get_children('/')), 27_002)
+
+    def test_doctor_says_what_a_compaction_lacks(self):
+        self.delete_most_on_a_full_disk()
         await_that(lambda: 'no room to compact' in run_tool(
             '--servers', self.server.address, 'doctor', code=None).out, 'doctor reports it')
         self.ballast.unlink()

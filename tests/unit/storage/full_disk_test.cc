@@ -326,6 +326,47 @@ TEST_F(FileSizeTest, ShrinksByACompactionWhichKeepsTheCheckpoint) {
   expect_stored();
 }
 
+TEST_F(FileSizeTest, ShrinksAfterScatteredDeletesWhichFreeFewPages) {
+  write(put_up_to(90'000));
+  for (uint64_t first = 1; first <= 90'000; first += 3'000) {
+    Checkpoint fewer;
+    for (uint64_t id = first; id < first + 3'000; ++id) {
+      if (id % 10 >= 3) model_.remove_node(NodeId(id), fewer);
+    }
+    write(fewer);
+  }
+  const StoreSpace space = store_->space();
+  ASSERT_LT(store_->used_bytes(), 2 * space.pages.all() * space.page_bytes);
+  reopen(options());
+  EXPECT_TRUE(is_mostly_free(*store_));
+  disk_.free = 64 * kMiB;
+  ASSERT_TRUE(compact(*store_));
+  EXPECT_LE(store_->used_bytes(), space.copy_bytes);
+  EXPECT_FALSE(is_mostly_free(*store_));
+  EXPECT_FALSE(is_worth_compacting(*store_));
+  expect_stored();
+}
+
+TEST_F(FileSizeTest, GivesUpItsStepForACompactionThatNeedsTheSpace) {
+  disk_.free = 300 * kMiB;
+  write(put_up_to(80'000));
+  disk_.free = 10 * kMiB;
+  Checkpoint fewer;
+  for (uint64_t id = 101; id <= 80'000; ++id) model_.remove_node(NodeId(id), fewer);
+  write(fewer);
+  const size_t before = file_bytes();
+  ASSERT_TRUE(has_space_to_compact(*store_));
+  // The disk reports no more free space yet, as if a snapshot shared the blocks.
+  EXPECT_FALSE(compact(*store_));
+  EXPECT_LT(file_bytes(), before - 24 * kMiB);
+  EXPECT_FALSE(has_space_to_compact(*store_));
+  write(put_up_to(200));
+  EXPECT_FALSE(store_->space().is_full);
+  disk_.free += before - file_bytes();
+  EXPECT_TRUE(compact(*store_));
+  expect_stored();
+}
+
 TEST_F(FileSizeTest, StaysWhenTheCompactionIsCancelled) {
   load_and_delete_most();
   EXPECT_FALSE(compact(*store_, [] { return true; }));

@@ -271,6 +271,25 @@ TEST_F(StoreThreadTest, ARequestThatFindsNoRoomDoesNotPostponeTheAutomaticCompac
   thread_.reset();
 }
 
+TEST_F(StoreThreadTest, ACopyThatRunsOutOfSpaceIsRepeatedSoon) {
+  FillableDisk disk;
+  // The copy cannot be completed until the first attempt has failed.
+  disk.unsyncable_dir = dir_ + ".new.new";
+  disk.on_call = [&] {
+    if (std::ranges::contains(heard_.all(), "no room to compact")) disk.unsyncable_dir.clear();
+  };
+  Store::Options store_options = small_store();
+  store_options.files = &disk;
+  start({.scrub_slice = std::chrono::milliseconds(1), .slices_between_compactions = UINT64_MAX},
+        store_options);
+  Checkpoint fewer = submit_megabytes(20);
+  ASSERT_TRUE(thread_->drain());
+  thread_->submit(std::move(fewer), model_.meta(2));
+  EXPECT_TRUE(heard_.wait_for("no room to compact"));
+  EXPECT_TRUE(heard_.wait_for("compacted"));
+  expect_stored(2);
+}
+
 TEST_F(StoreThreadTest, StoppingDoesNotWaitForSpaceAndLeavesThePreviousCheckpoint) {
   FillableDisk disk;
   Store::Options store_options = small_store();

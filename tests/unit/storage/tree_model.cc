@@ -162,6 +162,7 @@ CheckpointMeta TreeModel::meta(int64_t zxid) const {
   meta.digest_low = static_cast<uint64_t>(zxid) * 3;
   meta.digest_high = static_cast<uint64_t>(zxid) * 5;
   meta.znode_count = nodes.size();
+  for (const auto& [id, node] : nodes) meta.data_bytes += node.name.size() + node.data.size();
   meta.next_node_id = nodes.empty() ? 1 : nodes.rbegin()->first.value() + 1;
   return meta;
 }

@@ -407,7 +407,8 @@ constexpr CauseRow kRows[] = {
 
     // Clients
     {kClientZnodesFilling, same_id(kClientZnodes), kWarning,
-     "the client added {znodes} znodes, and the data grew by {grownBytes} while the disk filled",
+     "the client added {znodes} znodes, and the data grew by at least {grownBytes} while the disk "
+     "filled",
      kWhereGrown, CauseSet(kDiskFull, kWritesRefused, kDiskLow, kQuotaNear)},
     {kClientZnodes,
      own_id("client.znodes", "every member needs memory and disk space for these znodes"), kWarning,
@@ -514,10 +515,10 @@ constexpr CauseRow kRows[] = {
      "the server does not use them. Once no data is missing and no bug report needs them, remove "
      "them"},
     {kDiskCompaction, own_id("disk.compaction"), kNote,
-     "the database is mostly free pages, but the disk has no room to compact it",
+     "the database is mostly empty, but the disk has no room to compact it",
      "free {lacksBytes} more; the server then returns {freesBytes} automatically"},
     {kDiskCompactionInodes, same_id(kDiskCompaction), kNote,
-     "the database is mostly free pages, but the disk lacks the inodes to compact it",
+     "the database is mostly empty, but the disk lacks the inodes to compact it",
      "delete small files of other programs; the server then returns {freesBytes} automatically"},
 
     // Leaders and peer connections
