@@ -51,13 +51,19 @@ size_t bytes_to_compact(const Store& store) {
 
 bool has_space_to_compact(const Store& store) {
   const auto free = store.options().files->free_bytes(store.dir());
-  return !free || *free >= bytes_to_compact(store);
+  return !store.space().is_pinned && (!free || *free >= bytes_to_compact(store));
 }
 
 Result<size_t> compact(Store& store, const std::function<bool()>& is_cancelled) {
   TRY(store.check_path());
+  if (store.space().is_pinned) {
+    return failure(Error::kNoSpace,
+                   store.dir() +
+                       ": a snapshot or a copy shares its blocks, so a compaction would use up the "
+                       "free space. Remove that snapshot or copy, or enlarge the disk");
+  }
   if (has_space_to_compact(store)) store.release_step();
-  // Blocks that a snapshot of the file system shares have not come free.
+  // The released blocks may be shared, or another program may have taken them.
   if (!has_space_to_compact(store)) {
     return failure(Error::kNoSpace, store.dir() + ": the disk has no room for a copy of its " +
                                         std::to_string(store.space().copy_bytes >> 20) +

@@ -128,12 +128,18 @@ class PosixFile final : public File {
     struct stat status{};
     if (::fstat(descriptor_.get(), &status) == 0 && has_holes(status)) return false;
     // A snapshot or a copy shares all extents, so the first one tells.
-    alignas(fiemap) std::array<std::byte, sizeof(fiemap) + sizeof(fiemap_extent)> memory{};
-    auto* map = reinterpret_cast<fiemap*>(memory.data());
-    map->fm_length = FIEMAP_MAX_OFFSET;
-    map->fm_extent_count = 1;
-    return ::ioctl(descriptor_.get(), FS_IOC_FIEMAP, map) != 0 ||
-           (map->fm_extents[0].fe_flags & FIEMAP_EXTENT_SHARED) == 0;
+    return !is_shared_at(0);
+  }
+
+  [[nodiscard]] bool shares_many_blocks() const override {
+    constexpr uint64_t kSamples = 16;
+    struct stat status{};
+    if (::fstat(descriptor_.get(), &status) != 0) return false;
+    uint64_t shared = 0;
+    for (uint64_t sample = 0; sample < kSamples; ++sample) {
+      if (is_shared_at(static_cast<uint64_t>(status.st_size) / kSamples * sample)) ++shared;
+    }
+    return shared > kSamples / 4;
   }
 
   [[nodiscard]] size_t block_bytes() const override { return mode_.block_bytes; }
@@ -191,6 +197,17 @@ class PosixFile final : public File {
   }
 
  private:
+  // Examines the first extent that ends after this offset.
+  [[nodiscard]] bool is_shared_at(uint64_t offset) const {
+    alignas(fiemap) std::array<std::byte, sizeof(fiemap) + sizeof(fiemap_extent)> memory{};
+    auto* map = reinterpret_cast<fiemap*>(memory.data());
+    map->fm_start = offset;
+    map->fm_length = FIEMAP_MAX_OFFSET - offset;
+    map->fm_extent_count = 1;
+    return ::ioctl(descriptor_.get(), FS_IOC_FIEMAP, map) == 0 &&
+           (map->fm_extents[0].fe_flags & FIEMAP_EXTENT_SHARED) != 0;
+  }
+
   static constexpr uint64_t kPieceBytes = 1024 * 1024;
 
   // Callers align to kDirectAlignBytes themselves.

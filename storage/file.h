@@ -70,6 +70,8 @@ class File {
   // False if the file has holes, or shares blocks with a snapshot or a copy. Removing it would then
   // free less than its size.
   [[nodiscard]] virtual bool owns_blocks() const { return true; }
+  // True if a snapshot or a copy shares more than about a quarter of the blocks.
+  [[nodiscard]] virtual bool shares_many_blocks() const { return false; }
   // The unit of direct I/O: a power of two from kDirectAlignBytes to kMaxBlockBytes. A write that
   // covers part of a block reads the rest of that block and writes it back unchanged.
   [[nodiscard]] virtual size_t block_bytes() const { return kDirectAlignBytes; }

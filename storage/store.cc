@@ -462,10 +462,13 @@ void Store::note_sizes(bool is_commit_done) {
   const size_t copied_bytes = copy_bytes();
   const size_t compacted_bytes = copied_bytes + space().reserve_bytes() + step_bytes(copied_bytes);
   const size_t released_bytes = spare_bytes();
+  const bool is_pinned = used_bytes >= 2 * copied_bytes &&
+                         free_bytes_ < compacted_bytes + kLogBytes && file_->shares_many_blocks();
   const size_t excess_bytes =
       file_bytes_ == 0 ? SIZE_MAX : file_bytes_ - std::min(file_bytes_, compacted_bytes);
   const std::lock_guard lock(sizes_->mutex);
   sizes_->space = {.is_full = is_full,
+                   .is_pinned = is_pinned,
                    .reclaimable_bytes = std::min(used_bytes - copied_bytes, excess_bytes),
                    .copy_bytes = copied_bytes,
                    .spare_bytes = released_bytes,

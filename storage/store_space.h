@@ -16,6 +16,8 @@ struct TreePages {
 struct StoreSpace {
   // The file could not be extended in advance, or a write has failed for lack of space.
   bool is_full = false;
+  // A snapshot or a copy would keep the old file's blocks, and the disk cannot afford both files.
+  bool is_pinned = false;
   // A compaction would shorten the file by at least so much.
   size_t reclaimable_bytes = 0;
   // A compaction would write about so much. Deletes may leave the live pages mostly empty.

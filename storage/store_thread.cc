@@ -39,6 +39,11 @@ bool StoreThread::busy() const {
   return work_.has_value();
 }
 
+bool StoreThread::is_compacting() const {
+  const std::lock_guard lock(mutex_);
+  return is_compaction_due_;
+}
+
 std::optional<Error> StoreThread::damage() const {
   const std::lock_guard lock(mutex_);
   return damage_;

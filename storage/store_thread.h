@@ -66,6 +66,8 @@ class StoreThread {
   // Compacts the tree after the submitted checkpoint. If that is not worth the work,
   // `on_compaction` reports 0 bytes, or kNoSpace on a full disk.
   void request_compaction();
+  // True from the request for a compaction until its end.
+  [[nodiscard]] bool is_compacting() const;
   // What was submitted, if there was no space for it.
   [[nodiscard]] std::optional<Checkpoint> take_back();
   // What was found first.

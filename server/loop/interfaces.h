@@ -219,7 +219,8 @@ class Auditor {
   virtual void audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) = 0;
 };
 
-// Both numbers are 0 unless the stored tree is mostly empty.
+// Both numbers are 0 unless the stored tree is mostly empty, and a compaction that has not begun
+// would free disk space.
 struct DueCompaction {
   uint64_t frees_bytes = 0;
   uint64_t needs_bytes = 0;  // of free disk space

@@ -374,6 +374,7 @@ bool TreeAdapter::has_room_for(size_t requests, size_t bytes) const {
 DueCompaction TreeAdapter::due_compaction() const {
   const storage::Store& store = thread_->store();
   if (!storage::is_mostly_free(store) || !storage::is_worth_compacting(store)) return {};
+  if (store.space().is_pinned || thread_->is_compacting()) return {};
   return {store.space().reclaimable_bytes, storage::bytes_to_compact(store)};
 }
 

@@ -309,6 +309,23 @@ class FullXfsTest(OnFullFileSystem):
         os.truncate(self.ballast, self.ballast.stat().st_size - (55 << 20))
         await_log(self.server, 'compacted the on-disk database')
 
+    @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
+    def test_no_compaction_takes_the_last_space_while_a_copy_shares_the_blocks(self):
+        self.delete_most_on_a_full_disk()
+        self.server.stop()
+        self.ballast.unlink()
+        await_that(lambda: shutil.disk_usage(self.disk).free > 10 << 20, 'the space is free')
+        self.copy_data()
+        self.fill()
+        os.truncate(self.ballast, max(0, self.ballast.stat().st_size - (100 << 20)))
+        self.server.start()
+        self.assertIn('no space was freed', etcdctl(self.server.address, 'defrag').stderr)
+        await_log(self.server, 'a snapshot or a copy shares its blocks')
+        self.assertIn('zk_compaction_frees_bytes\t0\n', four_letter(self.server, 'mntr'))
+        self.assertNotIn('compacted the on-disk database', self.server.log_text())
+        shutil.rmtree(self.disk / 'copy')
+        await_log(self.server, 'compacted the on-disk database')
+
     def test_scattered_deletes_return_their_space(self):
         self.server.config['logRetainBytes'] = 0
         self.start_on('xfs')

@@ -356,7 +356,7 @@ TEST_F(FileSizeTest, GivesUpItsStepForACompactionThatNeedsTheSpace) {
   write(fewer);
   const size_t before = file_bytes();
   ASSERT_TRUE(has_space_to_compact(*store_));
-  // The disk reports no more free space yet, as if a snapshot shared the blocks.
+  // The disk reports no more free space yet, as if another program had taken it.
   EXPECT_FALSE(compact(*store_));
   EXPECT_LT(file_bytes(), before - 24 * kMiB);
   EXPECT_FALSE(has_space_to_compact(*store_));

@@ -24,6 +24,8 @@ constexpr double kFreeWarningShare = 0.1;
 constexpr int64_t kFreeWarningInodes = 100;
 // A compaction creates a directory and two files.
 constexpr int64_t kCompactionInodes = 3;
+// The advice is rounded, and the server's other files grow while the operator frees space.
+constexpr int64_t kCompactionMarginBytes = int64_t{4} * 1024 * 1024;
 // Of the memory limit, which is 80 % of the usable memory.
 constexpr int64_t kMemoryWarningPercent = 75;
 constexpr double kFlushWarningMs = 50;
@@ -527,7 +529,8 @@ class Diagnosis : doctor::Findings {
     const int64_t frees = report.number("compaction_frees_bytes").value_or(0);
     const int64_t inodes = report.number("disk_free_inodes").value_or(kCompactionInodes);
     if (lacks > 0) {
-      add(Cause::kDiskCompaction, report, {{"freesBytes", frees}, {"lacksBytes", lacks}});
+      add(Cause::kDiskCompaction, report,
+          {{"freesBytes", frees}, {"lacksBytes", lacks + kCompactionMarginBytes}});
     } else if (frees > 0 && inodes < kCompactionInodes) {
       add(Cause::kDiskCompactionInodes, report, {{"freesBytes", frees}});
     }
