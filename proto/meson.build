@@ -1,7 +1,7 @@
 # Under this macro the headers of map fields add a member that the installed library does not have.
 layout_args = get_option('b_sanitize').contains('thread') ? ['-U__SANITIZE_THREAD__'] : []
 # Generated code does not meet our warnings; each message file is a library of its own.
-foreach name : ['entry', 'etcd', 'peer', 'topodata']
+foreach name : ['entry', 'etcd', 'peer', 'status', 'topodata']
   generated = custom_target(name + '_proto',
     input : name + '.proto',
     output : [name + '.pb.cc', name + '.pb.h'],

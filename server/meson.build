@@ -21,8 +21,8 @@ subdir('zab')
 # again. The libraries are therefore few, and do not follow the layers, which tools/tidy checks.
 
 # topoctl links these two as well. They refer to each other.
-core_needs = [storage_dep, tls_session_dep, etcd_dep, peer_dep, asio_dep, fmt_dep, gssapi_dep,
-  json_dep, spdlog_dep]
+core_needs = [storage_dep, tls_session_dep, etcd_dep, peer_dep, status_dep, asio_dep, fmt_dep,
+  gssapi_dep, json_dep, spdlog_dep]
 core_lib = static_library('core',
   state_sources, fairness_sources, zab_sources, replica_sources, recovery_sources,
   kwargs : hot_code,

@@ -5,7 +5,9 @@
 
 #include "proto/base/text.h"
 #include "proto/jute.h"
+#include "proto/status.h"
 #include "server/admin/listings.h"
+#include "server/admin/member_status.h"
 #include "server/admin/text.h"
 #include "server/config/version.h"
 
@@ -177,11 +179,22 @@ std::string Whitelist::refusal(Word word, const Reader& reader) const {
   return std::string(name_of(word)) + " is not executed because it is not in the whitelist.";
 }
 
+status::Access Whitelist::access(Word word, const Reader& reader) const {
+  return allows(word) ? access_of_reader(word, reader) : status::NOT_WHITELISTED;
+}
+
+status::Access Whitelist::access_of_reader(Word word, const Reader& reader) const {
+  if (word == Word::kRuok || word == Word::kIsro || word == Word::kSrvr) return status::GRANTED;
+  if (reader.scope == Reader::Scope::kConfined) return status::CONFINED;
+  const bool is_open = word == Word::kMntr || (named_ & bit_of(word)) != 0;
+  return reader.scope == Reader::Scope::kAll || is_open ? status::GRANTED : status::NEEDS_LOGIN;
+}
+
 // Tools, including released versions of topoctl, recognize a refusal by ZooKeeper's first words.
 std::string Whitelist::refusal_of_reader(Word word, const Reader& reader) const {
-  if (word == Word::kRuok || word == Word::kIsro || word == Word::kSrvr) return "";
+  const status::Access access = access_of_reader(word, reader);
   const std::string name(name_of(word));
-  if (reader.scope == Reader::Scope::kConfined) {
+  if (access == status::CONFINED) {
     return name +
            " is not executed because it is not in the whitelist for certificates that are confined "
            "to a prefix. Use another certificate.";
@@ -189,9 +202,7 @@ std::string Whitelist::refusal_of_reader(Word word, const Reader& reader) const 
   if (reader.is_read_only && (word == Word::kStmk || request_of(word) != Request::kNothing)) {
     return "this command is not executed because the certificate is read-only.";
   }
-  if (reader.scope == Reader::Scope::kAll || word == Word::kMntr || (named_ & bit_of(word)) != 0) {
-    return "";
-  }
+  if (access == status::GRANTED) return "";
   return name +
          " is not executed because it is not in the whitelist for clients without a login. Use a "
          "client certificate that counts as a login (over HTTP, also a token from httpTokenFile), "
@@ -208,6 +219,9 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
   if (const std::string why = whitelist.refusal(word, reader); !why.empty()) return {why + "\n"};
   if (word == Word::kStmk) return set_trace_mask(argument);
   if (word == Word::kPast) return {past_text(argument, source)};
+  if (word == Word::kSrvr && argument.starts_with(status::kMark)) {
+    return {status::encode(member_status(source, whitelist, reader))};
+  }
   const Stats stats = source.stats();
   if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
   Answer result{{}, request_of(word)};

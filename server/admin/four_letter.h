@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/status.pb.h"
 #include "server/admin/long_text.h"
 #include "server/admin/reader.h"
 #include "server/admin/view.h"
@@ -68,12 +69,14 @@ class Whitelist {
   void set(std::span<const std::string> names);
 
   [[nodiscard]] bool allows(Word word) const { return (allowed_ & bit_of(word)) != 0; }
+  [[nodiscard]] status::Access access(Word word, const Reader& reader) const;
   // Returns why the reader gets no answer, without a line end, or an empty text if it gets one.
   [[nodiscard]] std::string refusal(Word word, const Reader& reader) const;
   // The same for a command that needs no entry in the list, such as /commands/stat_reset.
   [[nodiscard]] std::string refusal_of_reader(Word word, const Reader& reader) const;
 
  private:
+  [[nodiscard]] status::Access access_of_reader(Word word, const Reader& reader) const;
   [[nodiscard]] static uint32_t bit_of(Word word) { return 1U << static_cast<uint32_t>(word); }
   [[nodiscard]] static uint32_t bits_of(std::span<const std::string> names);
   static_assert(kWordCount <= 32);
@@ -103,6 +106,7 @@ struct Answer {
 
 // `argument` is what has come with the word: at least argument_bytes(word) bytes, or the answer is
 // empty. That of `past` is the rest of its line, and is not waited for: many send a word alone.
+// The same holds for the byte after `srvr` that asks for the typed status.
 [[nodiscard]] Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
                             const AdminSource& source, const Reader& reader = {});
 

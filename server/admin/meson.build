@@ -8,6 +8,7 @@ admin_sources = files(
   'http_status.cc',
   'json_listings.cc',
   'long_text.cc',
+  'member_status.cc',
   'members_in_file.cc',
   'memory_metrics.cc',
   'metric_families.cc',

@@ -32,28 +32,15 @@ class MntrList {
   std::vector<MntrMetric> list_;
 };
 
-size_t old_ca_connections(const CertificateStats& port) {
-  size_t count = 0;
-  if (port.presented == nullptr) return count;
-  for (const tls::Presented& one : *port.presented) count += one.has_old_ca ? one.connections : 0;
-  return count;
-}
-
-// Lists the certificates that expire first, and the first of those from an old CA. A line has the
-// expiry, 1 for an old CA, the number of connections, the address and the client's name.
+// A line has the expiry, 1 for an old CA, the number of connections, the address and the client.
 void add_presented(const CertificateStats& port, std::vector<MntrMetric>& list) {
-  constexpr size_t kLinesOfEachKindMax = 20;
   if (port.presented == nullptr) return;
   list.push_back({"tls_presented", static_cast<int64_t>(port.presented->size())});
   size_t lines = 0;
-  size_t old_lines = 0;
-  std::set<std::string_view> clients;
-  for (const tls::Presented& one : *port.presented) {
-    const bool is_early = clients.size() < kLinesOfEachKindMax && clients.insert(one.client).second;
-    if ((!one.has_old_ca || ++old_lines > kLinesOfEachKindMax) && !is_early) continue;
+  for (const tls::Presented* one : notable_presented(port)) {
     list.push_back({"tls_presented_" + std::to_string(++lines),
-                    std::to_string(one.until_s) + (one.has_old_ca ? " 1 " : " 0 ") +
-                        std::to_string(one.connections) + " " + one.address + " " + one.client});
+                    std::to_string(one->until_s) + (one->has_old_ca ? " 1 " : " 0 ") +
+                        std::to_string(one->connections) + " " + one->address + " " + one->client});
   }
 }
 
@@ -89,8 +76,7 @@ void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& lis
 void add_ensemble(const Stats& stats, MntrList& list) {
   list.gauge("quorum_size", "Number of voting members in the ensemble.", stats.quorum_size);
   list.ours("state_zxid", stats.applied.value());
-  // Fewer bits, so that the value is exact in JSON.
-  list.ours("state_digest", stats.state_digest >> 16);
+  list.ours("state_digest", shown_digest(stats));
   if (stats.role == Role::kStandalone) return;
   list.ours("election_count", stats.elections.count);
   list.ours("last_election_time", stats.elections.last_us / 1000);
@@ -148,6 +134,25 @@ std::string written(const std::variant<int64_t, double, std::string>& value) {
 }
 
 }  // namespace
+
+size_t old_ca_connections(const CertificateStats& port) {
+  size_t count = 0;
+  if (port.presented == nullptr) return count;
+  for (const tls::Presented& one : *port.presented) count += one.has_old_ca ? one.connections : 0;
+  return count;
+}
+
+std::vector<const tls::Presented*> notable_presented(const CertificateStats& port) {
+  constexpr size_t kOfEachKindMax = 20;
+  std::vector<const tls::Presented*> notable;
+  size_t old = 0;
+  std::set<std::string_view> clients;
+  for (const tls::Presented& one : *port.presented) {
+    const bool is_early = clients.size() < kOfEachKindMax && clients.insert(one.client).second;
+    if ((one.has_old_ca && ++old <= kOfEachKindMax) || is_early) notable.push_back(&one);
+  }
+  return notable;
+}
 
 std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* machine) {
   MntrList list;

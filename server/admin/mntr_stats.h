@@ -36,6 +36,10 @@ struct MntrMetric {
 [[nodiscard]] std::vector<MntrMetric> lines_for_reader(std::vector<MntrMetric> list,
                                                        const Stats& stats, bool is_operator);
 
+[[nodiscard]] size_t old_ca_connections(const CertificateStats& port);
+// Returns the client certificates that expire first, and the first of those from an old CA.
+[[nodiscard]] std::vector<const tls::Presented*> notable_presented(const CertificateStats& port);
+
 struct QuotaMetric {
   const char* name;  // without the namespace
   const char* help;

@@ -66,9 +66,6 @@ void append_session(std::string& text, const ConnectionInfo& connection) {
                  static_cast<int64_t>(latency.average), latency.max);
 }
 
-// As ZooKeeper says that there is none.
-int32_t shown_port(uint16_t port) { return port == 0 ? -1 : port; }
-
 void append_quorum(std::string& text, const config::Config& config,
                    const state::ConfiguredMember& self) {
   fmt::format_to(std::back_inserter(text),
@@ -221,7 +218,7 @@ std::string status_text(const Stats& stats) {
   const std::string refused = last_refusal.empty() ? "" : "Last refused: " + last_refusal + "\n";
   std::string text =
       stats.awaits_data ? "No data: beginsEmpty=false, so it waits for a member with data\n" : "";
-  if (stats.pending_flush_ms > limits::kMemberLagMs && stats.disk_space != zab::DiskSpace::kNone) {
+  if (is_wal_stalled(stats)) {
     text += fmt::format("Stalled WAL: {} ms without an fsync\n", stats.pending_flush_ms);
   }
   if (stats.role == Role::kStandalone) return text + refused;

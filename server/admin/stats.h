@@ -171,6 +171,13 @@ struct Stats {
 [[nodiscard]] inline int64_t current_outage_ms(const Stats& stats) {
   return stats.outage_since_ms ? stats.now.monotonic_ms() - *stats.outage_since_ms : 0;
 }
+[[nodiscard]] inline bool is_wal_stalled(const Stats& stats) {
+  return stats.pending_flush_ms > limits::kMemberLagMs && stats.disk_space != zab::DiskSpace::kNone;
+}
+// The digest has fewer bits here, so that its value is exact in JSON.
+[[nodiscard]] inline int64_t shown_digest(const Stats& stats) {
+  return static_cast<int64_t>(stats.state_digest >> 16);
+}
 // Clients can at least read here.
 [[nodiscard]] inline bool serves_clients(const Stats& stats) {
   return stats.is_serving || stats.is_read_only;

@@ -35,6 +35,8 @@ namespace topod::admin {
 // For how long there has been no link to a member; nothing if there is one, or never was since this
 // server started. A duration, since the clocks of servers and of those who ask may differ.
 [[nodiscard]] std::optional<int64_t> lost_for_ms(const loop::PeerStats& peer, const Moment& now);
+// ZooKeeper shows a port that it does not have as -1.
+[[nodiscard]] inline int32_t shown_port(uint16_t port) { return port == 0 ? -1 : port; }
 // "leader" and the like: what the server is to its clients.
 [[nodiscard]] std::string_view mode_of(const Stats& stats);
 struct LatencyMs {

@@ -49,15 +49,20 @@ std::vector<state::ConfiguredMember> published_members(const Config& config) {
   return members;
 }
 
-std::string config_node_text(const Config& config) {
-  if (config.members.size() < 2) return {};
+std::vector<state::ConfiguredMember> listed_members(const Config& config) {
   std::vector<state::ConfiguredMember> members = published_members(config);
   state::show_all_or_none(members);
   for (state::ConfiguredMember& member : members) {
-    // What ZooKeeper would not write.
-    member.cell.clear();
     if (!member.group) member.weight = 1;
   }
+  return members;
+}
+
+std::string config_node_text(const Config& config) {
+  if (config.members.size() < 2) return {};
+  std::vector<state::ConfiguredMember> members = listed_members(config);
+  // ZooKeeper would not write cells.
+  for (state::ConfiguredMember& member : members) member.cell.clear();
   // The version of a set of servers that is never changed while they run.
   return state::lines_of(members) + "version=0";
 }

@@ -14,6 +14,8 @@ namespace topod::config {
 
 // The configured members. Each has the client address of its line, or the advertised one.
 [[nodiscard]] std::vector<state::ConfiguredMember> published_members(const Config& config);
+// Returns those members as ZooKeeper would list them, but with their cells.
+[[nodiscard]] std::vector<state::ConfiguredMember> listed_members(const Config& config);
 
 // "server.1=zk1:2888:3888:participant;zk1:2181\n...version=0"; empty without an ensemble. It has
 // client addresses for every member or for none.

@@ -396,7 +396,7 @@ void EventLoop::flush_peer_output(replica::Output& output) {
   for (const auto& [link, within_ms] : output.peer_deadlines) peers_.set_deadline(link, within_ms);
   if (std::exchange(is_peer_tick_due_, false)) peers_.tick();
   for (const zab::PeerClose& closed : output.peers_closed) {
-    peers_.close(closed.link, closed.reason);
+    peers_.refuse(closed.link, closed.reason, closed.fault);
   }
 }
 

@@ -17,6 +17,7 @@
 #include "proto/base/histogram.h"
 #include "proto/base/moment.h"
 #include "proto/ids.h"
+#include "proto/link_fault.h"
 #include "server/loop/failure.h"
 #include "server/replica/output.h"
 #include "server/state/state.h"
@@ -294,6 +295,8 @@ class PeerNet {
   // Queued and written in this order; a link whose queue is full is closed.
   virtual void send(LinkId link, std::string_view message) = 0;
   virtual void close(LinkId link, std::string_view reason) = 0;
+  // Closes the link, and keeps the kind of the reason for the member's status.
+  virtual void refuse(LinkId link, std::string_view reason, LinkFault) { close(link, reason); }
   // Queued and not yet with the kernel.
   [[nodiscard]] virtual size_t queued_bytes(LinkId link) const = 0;
   // Writes what was sent, without waiting for the end of the turn.

@@ -49,6 +49,9 @@ class PeerChannels final : public PeerNet {
 
   void send(LinkId link, std::string_view message) override;
   void close(LinkId link, std::string_view reason) override { net_->close(link, reason); }
+  void refuse(LinkId link, std::string_view reason, LinkFault fault) override {
+    net_->refuse(link, reason, fault);
+  }
   void flush() override { net_->flush(); }
   [[nodiscard]] size_t queued_bytes(LinkId link) const override;
   // The fastest ping of the last three seconds. Without pings, the time of the TCP handshake.

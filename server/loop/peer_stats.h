@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "proto/ids.h"
+#include "proto/link_fault.h"
 
 namespace topod::loop {
 
@@ -39,8 +40,10 @@ struct PeerStats {
   uint64_t bytes_received = 0;  // since start
   uint64_t bytes_sent = 0;
   size_t queued_bytes = 0;
-  int64_t round_trip_us = 0;  // 0: unknown
-  bool is_silent = false;     // the link is still open, but has missed several pings
+  int64_t round_trip_us = 0;              // 0: unknown
+  bool is_silent = false;                 // the link is still open, but has missed several pings
+  LinkFault fault = LinkFault::kUnknown;  // This classifies `last_error`.
+  std::string refusal;  // This explains a fault that is a refusal, without the address.
 };
 
 // Refused connections since start, of members and strangers.

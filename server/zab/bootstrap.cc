@@ -119,22 +119,25 @@ peer::Founded Bootstrap::status_message() const {
   return peer_status;
 }
 
-std::string Bootstrap::on_peer_status(ServerId peer, const peer::Founded& peer_status) {
+std::optional<Bootstrap::Objection> Bootstrap::on_peer_status(ServerId peer,
+                                                              const peer::Founded& peer_status) {
   const uint64_t mine = membership_.ensemble().value();
   const bool is_founded = peer_status.admitted_size() > 0;
   const bool both_go_by_files = !is_founded && peer_status.voters_hash() != 0 &&
                                 !membership_.has_founders() && !membership_.has_configuration();
   if (both_go_by_files && peer_status.voters_hash() != voters_hash(voters())) {
-    return "its list of voters, weights and groups differs from this server's";
+    return Objection{"its list of voters, weights and groups differs from this server's"};
   }
   const bool may_join = peer_status.votes() && this->may_join(peer, peer_status);
   const bool is_succeeded = !may_join && std::ranges::count(peer_status.succeeds(), mine) > 0;
   if (is_succeeded || (peer_status.given_up() && peer_status.ensemble() == mine)) give_up();
-  if (is_succeeded) return "its ensemble has gone on in the place of this server's";
+  if (is_succeeded) return Objection{"its ensemble has gone on in the place of this server's"};
   if ((peer_status.votes() || (is_founded && membership_.has_founders())) &&
       peer_status.ensemble() != mine && !may_join) {
-    return "it belongs to another ensemble, which this server can join only with an empty data "
-           "directory";
+    return Objection{
+        "it belongs to another ensemble, which this server can join only with an empty data "
+        "directory",
+        LinkFault::kForeignData};
   }
   if (peer_status.lines() != peer_statuses_[peer].lines()) ++peer_line_changes_;
   peer_statuses_[peer] = peer_status;
@@ -149,14 +152,17 @@ std::string Bootstrap::on_peer_status(ServerId peer, const peer::Founded& peer_s
                           !config_.only_joins;
   if (both_found && !begins_like_this(peer_status)) {
     if (config_.takeover.attempt != 0) {
-      return peer_status.takeover() == config_.takeover.attempt
-                 ? "its ZooKeeper had the same zxid as this server's, but other data: let one of "
-                   "the two resynchronize in ZooKeeper, and repeat the takeover"
-                 : "its data are not from this takeover: run topoctl takeover abort and then "
-                   "topoctl takeover start on every voter";
+      return Objection{
+          peer_status.takeover() == config_.takeover.attempt
+              ? "its ZooKeeper had the same zxid as this server's, but other data: let one of "
+                "the two resynchronize in ZooKeeper, and repeat the takeover"
+              : "its data are not from this takeover: run topoctl takeover abort and then "
+                "topoctl takeover start on every voter"};
     }
-    return "it would found an ensemble with other data than this server's: restore the same backup "
-           "on every voter, or start all of them with empty data directories";
+    return Objection{
+        "it would found an ensemble with other data than this server's: restore the same backup "
+        "on every voter, or start all of them with empty data directories",
+        LinkFault::kOtherInitialData};
   }
   found_if_due();
   return {};

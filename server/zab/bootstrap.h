@@ -20,12 +20,14 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
+#include "proto/link_fault.h"
 #include "proto/peer.pb.h"
 #include "server/zab/config.h"
 #include "server/zab/journal.h"
@@ -51,8 +53,13 @@ class Bootstrap {
   // The status for a peer: send it on a new link, and whenever `take_status_changed` is true.
   [[nodiscard]] peer::Founded status_message() const;
   [[nodiscard]] bool take_status_changed();
-  // Returns the reason why the peer's link must be closed, or an empty string.
-  [[nodiscard]] std::string on_peer_status(ServerId peer, const peer::Founded& peer_status);
+  struct Objection {
+    std::string_view reason;
+    LinkFault fault = LinkFault::kRefused;
+  };
+  // Returns why the peer's link must be closed, if it must.
+  [[nodiscard]] std::optional<Objection> on_peer_status(ServerId peer,
+                                                        const peer::Founded& peer_status);
   void peer_gone(ServerId peer) { peer_statuses_.erase(peer); }
 
   // Both servers belong to one ensemble permanently. Only then may this server follow the peer.

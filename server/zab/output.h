@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "proto/ids.h"
+#include "proto/link_fault.h"
 #include "proto/log_record.h"
 #include "proto/peer.pb.h"
 
@@ -31,6 +32,7 @@ struct PeerSend {
 struct PeerClose {
   LinkId link;
   std::string reason;
+  LinkFault fault = LinkFault::kUnknown;
 };
 
 // The link must be closed unless the peer receives all that was sent so far within this time, plus

@@ -136,9 +136,8 @@ void Zab::on_peer_status(ServerId server, const peer::Founded& peer_status) {
     election_.peer_gone(server, now_.monotonic_ms());
     return;
   }
-  const std::string objection = bootstrap_.on_peer_status(server, peer_status);
-  if (!objection.empty()) {
-    output_.peers_closed.push_back({peer.link, objection});
+  if (const auto objection = bootstrap_.on_peer_status(server, peer_status)) {
+    output_.peers_closed.push_back({peer.link, std::string(objection->reason), objection->fault});
     return;
   }
   peer.applied = Zxid(static_cast<int64_t>(peer_status.as_of()));

@@ -16,6 +16,7 @@ fuzz_sources = [
   'lmdb_row_fuzz.cc',
   'log_batch_fuzz.cc',
   'login_fuzz.cc',
+  'member_status_fuzz.cc',
   'peer_link_fuzz.cc',
   'peer_message_fuzz.cc',
   'peer_tls_fuzz.cc',

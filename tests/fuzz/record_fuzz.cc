@@ -4,7 +4,7 @@
 
 #include "proto/base/check.h"
 #include "tests/fuzz/target.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 
 namespace topod::record_fuzz {
 
@@ -19,7 +19,7 @@ void test_input(const uint8_t* data, size_t size) {
     for (const Event& event : record.events) CHECK(!event.json.dump().empty());
   }
   const int64_t end_ms = end_of(records);
-  for (const auto& finding : as_of_now(judge(records, {}, {0, end_ms}, false))) {
+  for (const auto& finding : as_of_now(diagnose(records, {}, {0, end_ms}, false))) {
     CHECK(!to_json(finding).dump().empty());
   }
 }

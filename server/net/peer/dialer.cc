@@ -33,6 +33,7 @@ void PeerDialer::dial(int64_t connect_ms) {
   connect_ms_ = connect_ms;
   busy_ = true;
   why_ = "no address is configured";
+  fault_ = LinkFault::kUnknown;
   address_ = 0;
   resolve();
 }
@@ -45,9 +46,10 @@ void PeerDialer::cancel() {
   socket_.close(ignored);
 }
 
-void PeerDialer::next(const std::string& why) {
+void PeerDialer::next(const std::string& why, LinkFault fault) {
   if (!busy_) return;
   why_ = why;
+  fault_ = fault;
   connect();
 }
 
@@ -59,7 +61,7 @@ void PeerDialer::next_address() {
 void PeerDialer::resolve() {
   if (address_ == addresses_.size()) {
     busy_ = false;
-    events_.failed(why_);
+    events_.failed(why_, fault_);
     return;
   }
   const HostPort& wanted = addresses_[address_];
@@ -96,6 +98,7 @@ void PeerDialer::resolved(Endpoints endpoints, const std::string& why) {
   Known& known = known_[to_string(addresses_[address_])];
   if (endpoints.empty()) {
     why_ = "cannot resolve " + addresses_[address_].host + ": " + why;
+    fault_ = LinkFault::kUnresolved;
   } else {
     known.endpoints = std::move(endpoints);
   }
@@ -113,6 +116,7 @@ void PeerDialer::connect() {
   }
   const tcp::endpoint endpoint = endpoints_[endpoint_++];
   const std::string address = text_of(endpoint);
+  fault_ = LinkFault::kUnknown;
   error = open_socket(endpoint);
   if (error) {
     why_ = "cannot connect to " + address + ": " + error.message();

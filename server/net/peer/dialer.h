@@ -18,6 +18,7 @@
 
 #include "proto/base/address.h"
 #include "proto/base/worker.h"
+#include "proto/link_fault.h"
 #include "server/net/peer/options.h"
 
 namespace topod::net {
@@ -28,7 +29,7 @@ class PeerDialer {
     // Connected. If the connection is not usable, the owner calls `next`.
     std::function<void(asio::ip::tcp::socket socket, const std::string& address)> connected;
     // All addresses have been tried. `why` names the last one.
-    std::function<void(const std::string& why)> failed;
+    std::function<void(const std::string& why, LinkFault fault)> failed;
   };
 
   // `resolver` looks up names, and must be stopped before the dialer is destroyed.
@@ -41,7 +42,7 @@ class PeerDialer {
   // Begins with the first address. Only while idle. Each connect may take `connect_ms`.
   void dial(int64_t connect_ms = kPeerConnectMs);
   // The last connection was not usable, for this reason: tries the next one.
-  void next(const std::string& why);
+  void next(const std::string& why, LinkFault fault);
   // Nothing more is reported until the next `dial`.
   void cancel();
   [[nodiscard]] bool is_busy() const { return busy_; }
@@ -75,11 +76,12 @@ class PeerDialer {
 
   bool busy_ = false;
   int64_t connect_ms_ = kPeerConnectMs;
-  uint64_t step_ = 0;    // handlers of earlier steps are ignored
-  size_t address_ = 0;   // being tried, one past the last when all have been
-  Endpoints endpoints_;  // of that address
-  size_t endpoint_ = 0;  // index of the next one
-  std::string why_;      // reason of the last failure
+  uint64_t step_ = 0;                      // handlers of earlier steps are ignored
+  size_t address_ = 0;                     // being tried, one past the last when all have been
+  Endpoints endpoints_;                    // of that address
+  size_t endpoint_ = 0;                    // index of the next one
+  std::string why_;                        // reason of the last failure
+  LinkFault fault_ = LinkFault::kUnknown;  // This classifies `why_`.
   Worker& resolver_;
   asio::ip::tcp::socket socket_;
   asio::steady_timer timer_;

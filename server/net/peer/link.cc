@@ -180,6 +180,18 @@ void PeerLink::follow(PeerHandshake::Progress progress) {
 
 void PeerLink::proceed() { follow(handshake_.proceed()); }
 
+LinkFault PeerLink::fault() const {
+  switch (handshake_.refusal()) {
+    case Refusal::kNone:
+    case Refusal::kAlreadyLinked: break;
+    case Refusal::kOtherEnsemble: return LinkFault::kOtherEnsemble;
+    default: return LinkFault::kRefused;
+  }
+  // A connection that merely ends during TLS may be that of a process that was killed.
+  const bool has_tls_error = refused_by_tls_ && session() != nullptr && !session()->error().empty();
+  return has_tls_error ? LinkFault::kTls : LinkFault::kUnknown;
+}
+
 void PeerLink::refuse(Refusal refusal) {
   handshake_.refuse(refusal);
   follow(PeerHandshake::Progress::kRefused);

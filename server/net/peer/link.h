@@ -19,6 +19,7 @@
 #include <tl/expected.hpp>
 
 #include "proto/ids.h"
+#include "proto/link_fault.h"
 #include "server/net/peer/handshake.h"
 #include "server/net/peer/wire.h"
 #include "server/tls/openssl.h"
@@ -84,6 +85,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   [[nodiscard]] const tls::Session* session() const { return wire_.session(); }
   // The session of TLS was not made; the reason is that of `link_failed`.
   [[nodiscard]] bool is_refused_by_tls() const { return refused_by_tls_; }
+  // Classifies the failure of a connection that was dialed.
+  [[nodiscard]] LinkFault fault() const;
   // The other end has shown that it is a member.
   [[nodiscard]] bool is_verified() const { return verified_; }
   [[nodiscard]] bool has_requested_join() const { return join_requested_; }

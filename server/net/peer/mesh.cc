@@ -75,7 +75,8 @@ PeerMesh::Member& PeerMesh::entry_of(ServerId id) {
               [this, id](tcp::socket socket, const std::string& address) {
                 dialed(*find(id), std::move(socket), address);
               },
-          .failed = [this, id](const std::string& why) { dial_failed(*find(id), why); }}));
+          .failed = [this, id](const std::string& why,
+                               LinkFault fault) { dial_failed(*find(id), why, fault); }}));
   added.stats.since_ms = link_clock_ms();
   return added;
 }
@@ -181,9 +182,10 @@ void PeerMesh::dialed(Member& member, tcp::socket socket, const std::string& add
   member.greeting->start(tls.get());
 }
 
-void PeerMesh::dial_failed(Member& member, const std::string& why) {
+void PeerMesh::dial_failed(Member& member, const std::string& why, LinkFault fault) {
   if (member.copies.is_probing()) return end_probe(member);
   member.stats.last_error = why;
+  member.stats.fault = fault;
   // Once in a while is enough: everybody dials everybody until it works.
   system::log(member.told_unreachable ? system::LogLevel::kDebug : system::LogLevel::kInfo, "peer",
               "no link yet", {{"peer", name_of(member.config.id)}, {"why", why}});
@@ -309,7 +311,8 @@ void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
       note_probed(*member, link);
       member->greeting.reset();
       member->was_refused = true;
-      member->dialer.next(link.address() + ": " + std::string(reason));
+      member->stats.refusal = reason;
+      member->dialer.next(link.address() + ": " + std::string(reason), link.fault());
     }
   }
   if (link.handshake().is_called_a_copy() && options_.called_a_copy) {
@@ -328,6 +331,7 @@ void PeerMesh::lose(Member& member, std::string_view reason, const system::LogFi
   member.stats.bytes_received += link->bytes_received();
   member.stats.bytes_sent += link->bytes_sent();
   member.stats.last_error = reason;
+  member.stats.fault = LinkFault::kUnknown;
   member.stats.since_ms = now;
   CHECK(member.lost == LinkId{});
   member.lost = link->id();
@@ -399,9 +403,15 @@ void PeerMesh::flush() {
 }
 
 void PeerMesh::close(LinkId id, std::string_view reason) {
+  refuse(id, reason, LinkFault::kUnknown);
+}
+
+void PeerMesh::refuse(LinkId id, std::string_view reason, LinkFault fault) {
   Member* member = find(id);
   if (member == nullptr) return;
   lose(*member, reason);
+  member->stats.fault = fault;
+  member->stats.refusal = reason;
   asio::post(io_, [this, member] { report_lost(*member); });
 }
 

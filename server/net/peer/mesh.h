@@ -86,6 +86,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void flush() override;
   void send(LinkId link, std::string_view message) override;
   void close(LinkId link, std::string_view reason) override;
+  void refuse(LinkId link, std::string_view reason, LinkFault fault) override;
   [[nodiscard]] size_t queued_bytes(LinkId link) const override;
   [[nodiscard]] int64_t round_trip_us(LinkId link) const override;
 
@@ -123,7 +124,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void accepted(asio::ip::tcp::socket socket, const std::string& address);
   void dial(Member& member);
   void dialed(Member& member, asio::ip::tcp::socket socket, const std::string& address);
-  void dial_failed(Member& member, const std::string& why);
+  void dial_failed(Member& member, const std::string& why, LinkFault fault);
   void retry(Member& member);
   void stop_dialing(Member& member);
   // Connections.

@@ -15,7 +15,6 @@
 #include "server/config/config.h"
 #include "storage/backup.h"
 #include "storage/loader.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/archive/free_memory.h"
 #include "tools/ctl/archive/remote_history.h"
 #include "tools/ctl/base/moments.h"
@@ -67,20 +66,15 @@ std::string configured_data_dir(Context& context) {
   return {};
 }
 
-// `conf` names the database, which is inside the data directory.
-std::string data_dir_in(const std::string& conf) {
-  MemberReport report;
-  read_conf(conf, report);
-  return report.conf.contains("dataDir") ? storage::parent_of(report.conf["dataDir"]) : "";
+std::string data_dir_in(const MemberReport& report) {
+  return report.status.has_config() ? storage::parent_of(report.config().database_dir()) : "";
 }
 
 // A server without a configuration file, as in the quick start, tells its directory. A loopback
 // address may also be a tunnel, so the ensemble of that directory is compared.
 std::string reported_data_dir(Context& context) {
   for (const client::Address& address : local_addresses(context)) {
-    const std::chrono::milliseconds timeout(context.timeout_ms());
-    std::string data_dir =
-        data_dir_in(client::four_letter_word(address, "conf", timeout, nullptr).value_or(""));
+    std::string data_dir = data_dir_in(ask_member(address, {context.timeout_ms()}));
     if (data_dir.empty()) continue;
     const auto meta = storage::current_tree(data_dir).and_then(storage::read_checkpoint);
     if (!meta) continue;
@@ -114,19 +108,17 @@ Result<std::string> data_dir_of_servers(Context& context) {
 // Returns false if this is not the server of the data directory, or it is down or has no quorum.
 bool ask_server(const client::Address& address, client::Options options, HistorySource& source) {
   const std::chrono::milliseconds timeout(options.call_timeout_ms);
-  const auto ask = [&](std::string_view word) {
-    return client::four_letter_word(address, word, timeout, options.tls.get()).value_or("");
-  };
-  const std::string status = ask("srvr");
-  if (status.empty() || srvr_lacks_quorum(status)) return false;
+  const Asking asking{options.call_timeout_ms, options.tls.get()};
+  const MemberReport report = ask_member(address, asking);
+  if (!report.runs || report.lacks_quorum()) return false;
   const bool is_inside =
       storage::parent_of(address.host) == storage::absolute_path(source.data_dir);
   std::error_code ignored;
-  if (!is_inside &&
-      !std::filesystem::equivalent(data_dir_in(ask("conf")), source.data_dir, ignored)) {
+  if (!is_inside && !std::filesystem::equivalent(data_dir_in(report), source.data_dir, ignored)) {
     return false;
   }
-  for (const std::string& line : split<std::string>(ask("hash"), '\n')) {
+  for (const std::string& line :
+       split<std::string>(ask_listing(report, "hash", asking).value_or(""), '\n')) {
     uint64_t zxid = 0;
     uint64_t digest = 0;
     // NOLINTNEXTLINE(cert-err34-c): the server has printed these numbers
@@ -134,11 +126,9 @@ bool ask_server(const client::Address& address, client::Options options, History
     source.digests[Zxid(static_cast<int64_t>(zxid))] = digest >> kDigestShift;
   }
   // The present digest also vouches for the entries after the last of those.
-  MemberReport report;
-  read_mntr(ask("mntr"), report);
-  const auto zxid = report.number("state_zxid");
-  const auto digest = report.number("state_digest");
-  if (zxid && digest) source.digests[Zxid(*zxid)] = static_cast<uint64_t>(*digest);
+  if (const status::Metrics& now = report.metrics(); now.has_state_digest()) {
+    source.digests[Zxid(now.state_zxid())] = static_cast<uint64_t>(now.state_digest());
+  }
   options.servers = address.text();
   const auto session = client::Client::connect(std::move(options));
   if (!session || !(*session)->sync() || !(*session)->exists("/")) return false;
@@ -198,13 +188,11 @@ ReportedIdentity reported_identity(Context& context) {
   ReportedIdentity reported;
   const auto servers = find_servers(context);
   if (!servers) return reported;
-  const std::chrono::milliseconds timeout(context.short_timeout_ms());
+  const Asking asking{context.short_timeout_ms(), servers->tls.get()};
   for (const client::Address& address : servers->addresses) {
-    const auto mntr = client::four_letter_command(address, "mntr", timeout, servers->tls.get());
-    MemberReport report;
-    if (mntr && read_mntr(*mntr, report)) return {report.cluster()};
-    reported.may_serve |=
-        mntr ? !is_not_serving(*mntr) : mntr.error().kind != client::ConnectionError::kConnect;
+    const MemberReport report = ask_member(address, asking, UpTo::kMetrics);
+    if (report.status.has_metrics()) return {report.cluster()};
+    reported.may_serve |= !report.is_waiting() && !report.is_closed();
   }
   return reported;
 }

@@ -78,11 +78,13 @@ Result<std::vector<ListedQuota>> read_quotas_around(Znodes& znodes, const std::s
 enum class Bound : uint8_t { kUnknown, kConfined, kAll };
 
 Bound bound_at(const MemberReport& member) {
-  if (const auto enforces = member.number("enforces_quota")) {
-    return *enforces != 0 ? Bound::kAll : Bound::kConfined;
+  if (member.metrics().has_enforces_quota()) {
+    return member.metrics().enforces_quota() ? Bound::kAll : Bound::kConfined;
   }
-  const auto setting = member.conf.find("setting.enforceQuota");
-  return setting != member.conf.end() && setting->second == "true" ? Bound::kAll : Bound::kUnknown;
+  for (const status::Config::Setting& setting : member.config().settings()) {
+    if (setting.name() == "enforceQuota" && setting.value() == "true") return Bound::kAll;
+  }
+  return Bound::kUnknown;
 }
 
 // Says on standard error whom hard quotas do not bind.

@@ -7,7 +7,6 @@
 
 #include "proto/base/check.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {
 
@@ -64,16 +63,6 @@ Finding finding_of(Cause cause, std::string where, Json numbers) {
   finding.id_text = row_of(finding.kind).id.name;
   finding.impact = row_of(finding.kind).id.impact;
   finding.numbers = std::move(numbers);
-  return finding;
-}
-
-Finding& Findings::add(Cause cause, std::string where, Json numbers) {
-  return findings_.emplace_back(finding_of(cause, std::move(where), std::move(numbers)));
-}
-
-Finding& Findings::add(Cause cause, const MemberReport& member, Json numbers) {
-  Finding& finding = add(cause, name_of(member), std::move(numbers));
-  if (member.id) finding.servers = {*member.id};
   return finding;
 }
 

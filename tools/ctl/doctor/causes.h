@@ -3,14 +3,9 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "tools/ctl/base/finding.h"
 #include "tools/ctl/doctor/cause_table.h"
-
-namespace topod::ctl {
-struct MemberReport;
-}
 
 namespace topod::ctl::doctor {
 
@@ -20,15 +15,5 @@ namespace topod::ctl::doctor {
 
 // `numbers` must have each value that the cause's sentence and advice name.
 [[nodiscard]] Finding finding_of(Cause cause, std::string where, Json numbers = Json::object());
-
-// A base for the classes that collect findings.
-class Findings {
- protected:
-  // The returned reference is valid until the next finding is added.
-  Finding& add(Cause cause, std::string where, Json numbers = Json::object());
-  Finding& add(Cause cause, const MemberReport& member, Json numbers = Json::object());
-
-  std::vector<Finding> findings_;
-};
 
 }  // namespace topod::ctl::doctor

@@ -8,17 +8,16 @@
 #include "server/config/config.h"
 #include "server/state/path.h"
 #include "server/state/takeover.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/doctor/causes.h"
-#include "tools/ctl/doctor/clusters_compared.h"
+#include "tools/ctl/doctor/checks/certificates.h"
 #include "tools/ctl/doctor/diagnosis.h"
-#include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/proxies.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/doctor/thresholds.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/reports/servers.h"
@@ -110,7 +109,7 @@ std::optional<double> quickest_ms(const Call& call, std::string& error) {
 // How far the members are from each other: what a sync takes longer than a read.
 void measure_agreement(MemberReport& report, const Servers& servers) {
   // A lagging member would open the session only after it has caught up.
-  if (!report.answers() || report.lags() || report.stalled_wal_ms) return;
+  if (!report.answers() || report.lags() || report.status.has_stalled_wal_ms()) return;
   client::Options options;
   options.servers = report.endpoint();
   options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);
@@ -121,28 +120,22 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
     return;
   }
   // No ACL denies this read.
-  report.read_ms =
+  const auto read_ms =
       quickest_ms([&] { return (*client)->exists(state::kConfigPath); }, report.agreement_error);
-  if (!report.read_ms) return;
+  if (!read_ms) return;
   const auto sync_ms = quickest_ms([&] { return (*client)->sync("/"); }, report.agreement_error);
-  if (sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *report.read_ms);
+  if (sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *read_ms);
   report.is_taken_over =
       sync_ms && (*client)->exists(state::kTakeoverPath).value_or(std::nullopt).has_value();
 }
 
 // Of those that it has made since `report` was asked for.
 void measure_flushes(MemberReport& report, const Servers& servers) {
-  const auto address = client::parse_addresses(report.endpoint());
-  if (!report.answers() || !address) return;
-  const auto mntr = client::four_letter_word(address->front(), "mntr",
-                                             std::chrono::milliseconds(servers.asking.timeout_ms),
-                                             servers.asking.tls);
-  MemberReport later;
-  if (!mntr || !read_mntr(*mntr, later)) return;
-  const auto grown = [&](const char* key) {
-    return static_cast<double>(later.number(key).value_or(0) - report.number(key).value_or(0));
-  };
-  if (grown("cnt_fsynctime") > 0) report.flush_ms = grown("sum_fsynctime") / grown("cnt_fsynctime");
+  if (!report.answers()) return;
+  const status::Metrics later = ask_again(report, servers.asking, UpTo::kMetrics).metrics();
+  const int64_t count = later.cnt_fsynctime() - report.metrics().cnt_fsynctime();
+  const int64_t sum_ms = later.sum_fsynctime() - report.metrics().sum_fsynctime();
+  if (count > 0) report.flush_ms = static_cast<double>(sum_ms) / static_cast<double>(count);
 }
 
 void measure(std::vector<MemberReport>& reports, const Servers& servers) {
@@ -156,18 +149,8 @@ void measure(std::vector<MemberReport>& reports, const Servers& servers) {
     for (auto& measurement : measurements) measurement.get();
   };
   at_all(measure_agreement);
-  const auto is_far = [](const auto& report) { return report.agreement_ms > kAgreementWarningMs; };
+  const auto is_far = [](const auto& report) { return report.agreement_ms > doctor::kSlowWriteMs; };
   if (std::any_of(reports.begin(), reports.end(), is_far)) at_all(measure_flushes);
-}
-
-std::vector<Finding> retired_authorities(const std::vector<MemberReport>& reports) {
-  std::vector<Finding> findings;
-  for (const MemberReport& report : reports) {
-    if (report.number("tls_retired_cas").value_or(0) == 0) continue;
-    findings.push_back(doctor::finding_of(Cause::kCaRetired, name_of(report)));
-    if (report.id) findings.back().servers = {*report.id};
-  }
-  return findings;
 }
 
 int tell(Context& context, const DoctorOptions& options, std::vector<Finding> findings) {
@@ -246,12 +229,12 @@ Result<int> judge_files(Context& context, const DoctorOptions& options) {
   }
   const auto records = TRY(doctor::load_records(options.records));
   const Span span = TRY(parse_span(options.when, doctor::end_of(records)));
-  std::vector<Finding> findings = doctor::judge(records, {}, span, false);
+  std::vector<Finding> findings = doctor::diagnose(records, {}, span, false);
   explain_by_config(context, options, findings);
   return tell(context, options, std::move(findings));
 }
 
-struct Examination {
+struct Checkup {
   std::vector<Finding> findings;
   std::vector<MemberReport> reports;  // empty for a time in the past
   std::string missing;                // why not all members have rejoined
@@ -259,7 +242,7 @@ struct Examination {
   bool takes_sessions = false;
 };
 
-Result<Examination> examine(Context& context, const DoctorOptions& options) {
+Result<Checkup> examine(Context& context, const DoctorOptions& options) {
   Span span = TRY(parse_span(options.when, wall_ms()));
   context.hide_config_error();
   const auto servers = TRY(find_servers(context));
@@ -269,8 +252,8 @@ Result<Examination> examine(Context& context, const DoctorOptions& options) {
   const std::string missing = why_not_rejoined(reports);
   const bool is_unreachable = nobody_runs(reports);
   const bool takes_sessions = std::ranges::any_of(reports, [](const MemberReport& one) {
-    return one.has_leader() && !(one.number("sessions_refused") > 0) &&
-           !(one.number("memory_refuses_writes") > 0);
+    return one.has_leader() && !one.metrics().sessions_refused() &&
+           !one.metrics().memory_refuses_writes();
   });
   const bool is_of_now =
       is_unreachable || (options.when.at.empty() && options.when.between.empty());
@@ -286,24 +269,18 @@ Result<Examination> examine(Context& context, const DoctorOptions& options) {
   } else {
     reports.clear();
   }
-  const std::vector<Finding> of_rekey = retired_authorities(reports);
   const std::vector<Finding> of_superuser = ask_as_superuser(context, local, reports);
   std::vector<Finding> findings =
-      doctor::judge(records, reports, span, context.options().cell.empty());
-  findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
+      doctor::diagnose(records, reports, span, context.options().cell.empty());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
-  if (std::ranges::any_of(reports, &MemberReport::is_taken_over)) {
-    findings.push_back(doctor::finding_of(Cause::kTakeoverUnfinished, kEnsemble));
-  }
   if (takes_sessions)
     add_abandoned_locks(context, ask_owners(reports, servers.asking, false), findings);
   if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));
-  return Examination{std::move(findings), std::move(reports), missing, is_unreachable,
-                     takes_sessions};
+  return Checkup{std::move(findings), std::move(reports), missing, is_unreachable, takes_sessions};
 }
 
 // Prints the findings, and returns the exit code.
-int conclude(Context& context, const DoctorOptions& options, Examination all) {
+int conclude(Context& context, const DoctorOptions& options, Checkup all) {
   if (options.covers_proxies()) {
     std::ranges::move(doctor::examine_proxies(context, all.reports),
                       std::back_inserter(all.findings));
@@ -348,7 +325,7 @@ std::vector<Finding> examine_topology(Context& context, const std::set<std::stri
 
 // One line replaces the passed checks of an ensemble, so that its problems stay on the screen.
 std::vector<Finding> findings_of_cluster(const Cluster& cluster, const std::string& deployment,
-                                         const Result<Examination>& examined) {
+                                         const Result<Checkup>& examined) {
   std::vector<Finding> findings =
       examined ? examined->findings
                : std::vector{doctor::finding_of(Cause::kCellUnasked, kEnsemble,
@@ -374,13 +351,13 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
   auto clusters = TRY(find_clusters(context));
   const auto examined =
       for_each_cluster(clusters, [&](Cluster& one) { return examine(one.context, options); });
-  Examination all;
+  Checkup all;
   all.is_unreachable = true;
   std::vector<doctor::ClusterReports> registered;
   std::set<std::string> down;
   for (size_t i = 0; i < clusters.size(); ++i) {
     const Cluster& cluster = clusters[i];
-    const Result<Examination>& one = examined[i];
+    const Result<Checkup>& one = examined[i];
     std::ranges::move(findings_of_cluster(cluster, clusters.front().identity.deployment, one),
                       std::back_inserter(all.findings));
     if (!one || !one->takes_sessions ||
@@ -442,11 +419,11 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
     if (code || code.error().code != ExitCode::kUnreachable) return code;
     context.warn("the cells cannot be listed, so only the global servers are examined: " +
                  code.error().what);
-    Examination global = TRY(examine(context, options));
+    Checkup global = TRY(examine(context, options));
     const int of_global = conclude(context, options, std::move(global));
     return of_global == kDone ? kFound : of_global;
   }
-  Examination examined = TRY(examine(context, options));
+  Checkup examined = TRY(examine(context, options));
   const std::string cells = examined.takes_sessions ? other_cells(context) : "";
   if (!cells.empty()) {
     examined.findings.push_back(

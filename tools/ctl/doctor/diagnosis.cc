@@ -1,640 +1,312 @@
 #include "tools/ctl/doctor/diagnosis.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
-#include <cmath>
-#include <functional>
 #include <map>
-#include <set>
+#include <tuple>
+#include <utility>
 
-#include "server/tls/expiry.h"
-#include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/causes.h"
-#include "tools/ctl/doctor/members_compared.h"
-#include "tools/ctl/members/quorum_check.h"
+#include "tools/ctl/doctor/checks/examination.h"
 
-namespace topod::ctl {
+namespace topod::ctl::doctor {
 
 namespace {
 
-constexpr int64_t kFreeWarningBytes = int64_t{2} * 1024 * 1024 * 1024;
-constexpr double kFreeWarningShare = 0.1;
-constexpr int64_t kFreeWarningInodes = 100;
-// A compaction creates a directory and two files.
-constexpr int64_t kCompactionInodes = 3;
-// The advice is rounded, and the server's other files grow while the operator frees space.
-constexpr int64_t kCompactionMarginBytes = int64_t{4} * 1024 * 1024;
-// Of the memory limit, which is 80 % of the usable memory.
-constexpr int64_t kMemoryWarningPercent = 75;
-constexpr double kFlushWarningMs = 50;
-constexpr int64_t kDayS = 24 * 3'600;
-constexpr int64_t kCertificateWarningDays = 30;
+using Severity = Finding::Severity;
 
-// It names other members, and is linked with none.
-bool is_cut_off(const MemberReport& report) {
-  return !report.peers.empty() && std::ranges::none_of(report.peers, &PeerReport::is_linked);
+// The members record the effects of a cause within this time.
+constexpr int64_t kFollowsWithinMs = 15'000;
+constexpr int64_t kClocksWithinMs = 2'000;
+
+// The members' reports show whether these faults last. A record may have missed their end.
+constexpr CauseSet kSeenInReports(Cause::kServerSilent, Cause::kServerCutOff, Cause::kServerWaits,
+                                  Cause::kLinkLost, Cause::kQuorumLost, Cause::kQuorumUnseen,
+                                  Cause::kMembersRefuse, Cause::kDiverged, Cause::kCertificateEnded,
+                                  Cause::kMemoryFull);
+
+constexpr CauseSet kOutages(Cause::kQuorumLost, Cause::kQuorumUnseen);
+// The advice for these ends the fault, and would do harm or mislead once it is over.
+constexpr CauseSet kMootWhenOver(Cause::kDataRemoved, Cause::kQuorumLost, Cause::kQuorumUnseen,
+                                 Cause::kStartFailed, Cause::kCertificateEnded);
+
+bool have_common_server(const std::vector<int64_t>& a, const std::vector<int64_t>& b) {
+  return std::find_first_of(a.begin(), a.end(), b.begin(), b.end()) != a.end();
 }
 
-Cause cause_of_unasked(const MemberReport& report) {
-  if (report.is_unresolved) return Cause::kServerUnaskedName;
-  if (report.is_refused) return Cause::kServerUnaskedRefused;
-  if (report.needs_tls) return Cause::kServerUnaskedTls;
-  if (report.link != MemberReport::Link::kUp) return Cause::kServerUnasked;
-  // The kernel accepts connections for a process that hangs.
-  const bool is_blocked = !report.is_guess && report.is_closed;
-  return is_blocked ? Cause::kServerUnaskedPort : Cause::kServerUnaskedLinked;
+// ---- repeated findings -------------------------------------------------------------------------
+
+// The result has the numbers of the worst part, except that counts are added.
+void merge_into(Finding& whole, Finding part) {
+  const auto weight = [](const Finding& finding) {
+    const Json first = finding.numbers.empty() ? Json() : finding.numbers.front();
+    return std::pair(-static_cast<int>(finding.severity),
+                     first.is_number() ? first.get<double>() : 0);
+  };
+  const bool is_worse = weight(part) >= weight(whole);
+  Json numbers = is_worse ? part.numbers : whole.numbers;
+  for (const char* sum : {"count", "times"}) {
+    if (!numbers.contains(sum)) continue;
+    numbers[sum] = whole.numbers.value(sum, 0.0) + part.numbers.value(sum, 0.0);
+    numbers[sum] = static_cast<int64_t>(std::min(numbers[sum].get<double>(), 1e15));
+  }
+  Finding joined = finding_of(is_worse ? part.cause : whole.cause, whole.where, std::move(numbers));
+  whole.cause = joined.cause;
+  whole.severity = joined.severity;
+  whole.what = std::move(joined.what);
+  whole.advice = std::move(joined.advice);
+  whole.numbers = std::move(joined.numbers);
+  whole.to_ms = std::max(whole.to_ms, part.to_ms);
+  whole.is_over = whole.is_over && part.is_over;
+  for (auto [all, more] :
+       {std::pair(&whole.servers, &part.servers), {&whole.blames, &part.blames}}) {
+    for (const int64_t server : *more) {
+      if (!have_common_server(*all, {server})) all->push_back(server);
+    }
+  }
 }
 
-// Returns the unhealthy voters, or else the ends of the broken links.
-std::vector<int64_t> blamed_by(const QuorumCheck& check) {
-  std::set<int64_t> ids;
-  for (const auto& [id, why] : check.unhealthy()) ids.insert(id);
-  if (ids.empty()) {
-    for (const auto& [one, other] : check.unlinked()) ids.insert({one, other});
+// Merges findings with the same id and place that are at most a minute apart.
+std::vector<Finding> merge_repeats(std::vector<Finding> parts) {
+  std::stable_sort(parts.begin(), parts.end(),
+                   [](const Finding& a, const Finding& b) { return a.from_ms < b.from_ms; });
+  std::vector<Finding> wholes;
+  std::map<std::tuple<Cause, std::string, std::vector<int64_t>>, size_t> last;
+  for (Finding& part : parts) {
+    const auto servers = part.client.empty() ? part.servers : std::vector<int64_t>();
+    // Each reason for refusals has its own remedy, and each leader that was lost its own cause.
+    std::string reason;
+    if (part.kind == Cause::kConnectionsRefused || part.kind == Cause::kRequestsLimited)
+      reason = part.numbers.value("why", "");
+    if (part.kind == Cause::kLeaderChanged) reason = part.numbers.value("previous", Json()).dump();
+    const auto [known, is_new] = last.try_emplace({part.kind, part.where + reason, servers});
+    if (!is_new && part.from_ms - wholes[known->second].to_ms <= kMinuteMs) {
+      merge_into(wholes[known->second], std::move(part));
+      continue;
+    }
+    known->second = wholes.size();
+    wholes.push_back(std::move(part));
   }
-  return {ids.begin(), ids.end()};
+  for (Finding& whole : wholes) {
+    const auto times = whole.numbers.value("times", int64_t{0});
+    if (times > 1) whole.what += " (" + std::to_string(times) + " times)";
+  }
+  return wholes;
 }
 
-class Diagnosis : doctor::Findings {
- public:
-  Diagnosis(const std::vector<MemberReport>& reports, bool is_global)
-      : reports_(reports), is_global_(is_global) {
-    for (const MemberReport& report : reports_) {
-      if (report.answers() && configured_.empty()) configured_ = report.configured;
-      if (report.cluster().is_cell()) is_global_ = false;
-    }
-  }
+// Whether a finding from the members' reports and one from their flight recorders describe the same
+// fault. If a foreign server has taken a member's address, the recorders show that member as down.
+bool is_same_fault(const Finding& reported, const Finding& recorded) {
+  const bool is_replaced =
+      reported.kind == Cause::kEnsembleDiffers && recorded.kind == Cause::kServerSilent;
+  const bool is_outage = kOutages.contains(reported.kind) && kOutages.contains(recorded.kind);
+  return (is_replaced || is_outage || reported.kind == recorded.kind) &&
+         std::ranges::is_permutation(reported.servers, recorded.servers);
+}
 
-  std::vector<Finding> run() {
-    judge_presence();
-    for (const MemberReport& report : reports_) judge_machine(report);
-    const std::vector<Finding> of_data = compare_data(reports_);
-    findings_.insert(findings_.end(), of_data.begin(), of_data.end());
-    if (!any([](const auto& report) { return report.answers(); })) {
-      if (of_data.empty()) judge_standstill();
-      return std::move(findings_);
-    }
-    judge_leader();
-    judge_quorum();
-    judge_cells();
-    for (Finding& finding : compare_members(reports_, configured_)) {
-      findings_.push_back(std::move(finding));
-    }
-    for (const MemberReport& report : reports_) {
-      if (report.answers()) judge_member(report);
-      if (!report.lags()) continue;
-      add(Cause::kServerLags, report,
-          {{"lagMs", report.lag_ms}, {"lag", report.lag_transactions.value_or(0)}});
-    }
-    for (const MemberReport& report : reports_) {
-      if (report.is_waiting) judge_refused_links(report);
-    }
-    say_what_is_well();
-    return std::move(findings_);
-  }
+// Returns whether the members' reports show that a fault in the records was misread.
+bool is_refuted(const Finding& recorded, const std::vector<MemberReport>& reports) {
+  return !recorded.is_over && std::ranges::any_of(reports, [&](const MemberReport& report) {
+    if (recorded.cause == Cause::kQuorumUnseen) return report.has_leader();
+    // A member that dies during a handshake seems to refuse it.
+    return recorded.cause == Cause::kMembersRefuse && !report.runs && !report.is_unknown() &&
+           report.id == recorded.servers.back();
+  });
+}
 
- private:
-  [[nodiscard]] bool is_alone() const { return configured_.size() < 2; }
-  [[nodiscard]] bool any(const std::function<bool(const MemberReport&)>& holds) const {
-    return std::any_of(reports_.begin(), reports_.end(), holds);
+// A current fault gets its text from the members' reports, and its start time from the records.
+void add_recorded(std::vector<Finding> recorded, bool has_reports, std::vector<Finding>& findings) {
+  const size_t standing = findings.size();
+  for (Finding& one : recorded) {
+    bool stands = false;
+    for (size_t i = 0; i < standing && !one.is_over; ++i) {
+      Finding& same = findings[i];
+      if (!is_same_fault(same, one)) continue;
+      same.from_ms = one.from_ms;
+      same.is_by_minutes = one.is_by_minutes;
+      stands = true;
+    }
+    if (stands) continue;
+    if (has_reports && kSeenInReports.contains(one.kind)) one.is_over = true;
+    if (one.from_ms != 0 || !one.is_over) findings.push_back(std::move(one));
   }
-  [[nodiscard]] bool knows_all() const {
-    return why_members_unknown(reports_).empty() &&
-           !any([](const auto& report) { return report.is_unknown(); });
+}
+
+// ---- causes and effects ------------------------------------------------------------------------
+
+bool is_in_its_time(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  const bool is_recent = now_ms - cause.to_ms <= kFollowsWithinMs;
+  // A fault that lasts is not hidden below a note.
+  if (!effect.is_over) return !cause.is_over || (is_recent && cause.severity < Severity::kNote);
+  const int64_t from_ms = cause.from_ms != 0 ? cause.from_ms : now_ms;
+  const int64_t to_ms = cause.is_over ? cause.to_ms : now_ms;
+  // Sessions expire a while after their clients are gone.
+  const int64_t slack_ms = effect.is_by_minutes ? kMinuteMs : kFollowsWithinMs;
+  const bool names_nobody = effect.servers.empty() && effect.blames.empty();
+  if (names_nobody && !cause.servers.empty() && effect.from_ms > from_ms + slack_ms) return false;
+  // An operator's action has an exact time.
+  const bool is_exact = cause.severity == Severity::kNote && !effect.is_by_minutes;
+  return effect.from_ms >= from_ms - (is_exact ? kClocksWithinMs : slack_ms) &&
+         effect.from_ms <= to_ms + slack_ms;
+}
+
+// Time alone would blame a slow disk for whatever comes next.
+bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  if (!cause.client.empty() && !effect.client.empty()) {
+    const bool overlap =
+        effect.from_ms <= cause.to_ms + kMinuteMs && cause.from_ms <= effect.to_ms + kMinuteMs;
+    return cause.client == effect.client && overlap && cause.severity < Severity::kNote;
   }
-  // As far as anybody can tell. Who could not be asked is not held against the ensemble.
-  [[nodiscard]] std::set<uint32_t> who_is_up() const {
-    std::set<uint32_t> up;
-    for (const MemberReport& report : reports_) {
-      if (report.id && (report.answers() || report.is_unknown())) up.insert(*report.id);
-    }
-    return up;
+  // A server refuses requests for the same causes as connections, and when its memory is full.
+  const bool is_refusal = effect.cause == Cause::kRequestsLimited;
+  const bool is_explained =
+      row_of(cause.cause).explains.contains(is_refusal ? Cause::kConnectionsRefused : effect.kind);
+  if (!is_explained && !(is_refusal && cause.kind == Cause::kMemoryFull)) return false;
+  if (!cause.client.empty() && effect.kind == Cause::kConnectionsRefused) return false;
+  // A client that is over its own limit is to be named, whatever befell the server meanwhile.
+  if (!effect.client.empty() && effect.numbers.value("why", "") == "maxClientCnxns") return false;
+  // A port's keys affect only the connections to that port.
+  const char* port = effect.kind == Cause::kConnectionsRefused ? "client" : "quorum";
+  if (cause.numbers.contains("port") && cause.numbers["port"] != port) return false;
+  // A handshake depends on the keys, not on the quorum.
+  if (effect.cause == Cause::kConnectionsRefusedTls && !cause.numbers.contains("port"))
+    return false;
+  // A server that cannot be asked may have any fault, but missing keys explain why it cannot.
+  if (cause.kind == Cause::kStartAtRisk) return effect.cause == Cause::kServerUnaskedTls;
+  const std::vector<int64_t>& blamed = effect.blames.empty() ? effect.servers : effect.blames;
+  return (cause.servers.empty() || blamed.empty() || have_common_server(cause.servers, blamed)) &&
+         is_in_its_time(cause, effect, now_ms);
+}
+
+// The effect may also follow from another effect, but not from a link, whose other end is innocent.
+bool is_effect_of(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  if (follows_from(cause, effect, now_ms)) return true;
+  if (!effect.is_over && cause.severity >= Severity::kNote) return false;
+  return std::any_of(cause.with.begin(), cause.with.end(), [&](const Finding& between) {
+    return (between.kind != Cause::kLinkLost || cause.kind == Cause::kLinkLost) &&
+           follows_from(between, effect, now_ms);
+  });
+}
+
+// Returns how long two findings overlap. A negative result is the time between them.
+int64_t common_ms(const Finding& a, const Finding& b, int64_t now_ms) {
+  const auto from = [&](const Finding& one) { return one.from_ms != 0 ? one.from_ms : now_ms; };
+  const auto to = [&](const Finding& one) { return one.is_over ? one.to_ms : now_ms; };
+  return std::min(to(a), to(b)) - std::max(from(a), from(b));
+}
+
+void put_below(Finding& cause, Finding effect) {
+  if (!effect.is_over) {
+    cause.severity = std::min(cause.severity, effect.severity);
+    cause.is_over = false;
+    if (cause.from_ms == 0) cause.from_ms = effect.from_ms;
   }
-  [[nodiscard]] bool is_up(uint32_t id) const { return who_is_up().contains(id); }
+  cause.with.push_back(std::move(effect));
+}
 
-  [[nodiscard]] std::vector<int64_t> voter_ids() const {
-    std::vector<int64_t> ids;
-    for (const ConfiguredMember& member : configured_) {
-      if (!member.is_observer) ids.push_back(member.id);
+std::vector<Finding> group_by_cause(std::vector<Finding> findings, int64_t now_ms) {
+  std::ranges::stable_sort(findings, {}, &Finding::cause);
+  std::vector<Finding> causes;
+  for (Finding& effect : findings) {
+    Finding* cause = nullptr;
+    for (Finding& one : causes) {
+      const bool is_nearer =
+          cause == nullptr || common_ms(one, effect, now_ms) > common_ms(*cause, effect, now_ms);
+      if (is_nearer && is_effect_of(one, effect, now_ms)) cause = &one;
     }
-    return ids;
-  }
-  [[nodiscard]] QuorumCheck quorum_check() const {
-    return {quorum_of(configured_), reports_, QuorumCheck::Unknown::kHealthy};
-  }
-
-  // ---- the ensemble ------------------------------------------------------------------------
-
-  void judge_presence() {
-    for (const MemberReport& report : reports_) {
-      if (report.stalled_wal_ms)
-        add(Cause::kDiskSlowNow, report, {{"flushMs", *report.stalled_wal_ms}});
-      if (report.answers()) continue;
-      Cause cause = Cause::kServerSilent;
-      if (report.is_foreign) {
-        cause = Cause::kEnsembleDiffers;
-      } else if (report.is_wal_full) {
-        is_short_of_disk_ = true;
-        cause = Cause::kDiskUnwritable;
-      } else if (report.rejected_snapshot_bytes) {
-        is_short_of_disk_ = true;
-        add(Cause::kDiskUnwritableSnapshot, report,
-            {{"neededBytes", *report.rejected_snapshot_bytes}});
-        continue;
-      } else if (report.is_waiting) {
-        cause = is_cut_off(report) ? Cause::kServerCutOff : Cause::kServerWaits;
-      } else if (report.is_unknown()) {
-        // The same CA and certificate work for another member, or are those of a healthy one.
-        const bool is_odd = report.is_refused && any([](const auto& one) { return one.runs; });
-        cause = is_odd ? Cause::kServerUnaskedOdd : cause_of_unasked(report);
-      } else if (!report.machine.log_command.empty()) {
-        const std::string& result = report.machine.unit_result;
-        add(Cause::kServerSilentHere, report,
-            {{"why", report.unreachable},
-             {"logs", report.machine.log_command},
-             {"end", result.empty() ? "" : ": " + result}});
-        continue;
-      }
-      add(cause, report, {{"why", report.unreachable}});
-    }
-    if (reports_.size() > 1 &&
-        !any([](const auto& one) { return one.runs || one.answers() || one.is_unknown(); })) {
-      add(Cause::kCellSilent, kEnsemble, {{"members", reports_.size()}});
-    }
-  }
-
-  void judge_machine(const MemberReport& report) {
-    const MemberReport::Machine& machine = report.machine;
-    if (!report.restart_error.empty()) {
-      add(machine.log_command.empty() ? Cause::kStartAtRisk : Cause::kStartFailedConfig, report,
-          {{"why", report.restart_error}});
-    } else if (!machine.start_error.empty()) {
-      add(Cause::kStartFailed, report, {{"why", machine.start_error}, {"times", 1}});
-    }
-    if (report.runs && !machine.unit_state.empty()) {
-      add(Cause::kStartAtRiskUnit, report, {{"state", machine.unit_state}, {"unit", machine.unit}});
-    }
-    if (!machine.address_error.empty())
-      add(Cause::kServerMoved, report, {{"why", machine.address_error}});
-    if (machine.is_suspended) {
-      add(Cause::kServerPausedNow, report, {{"pid", machine.pid}});
-    } else if (machine.open_files_max > 0 && machine.open_files >= machine.open_files_max) {
-      add(Cause::kFilesShortNone, report,
-          {{"open", machine.open_files}, {"most", machine.open_files_max}});
-    } else if (machine.pid != 0) {
-      add(Cause::kServerPausedHangs, report, {{"pid", machine.pid}});
-    }
-  }
-
-  // Members wait for a leader. They do not tell their configuration, but whom they look for.
-  void judge_standstill() {
-    size_t members = reports_.size();
-    size_t running = 0;
-    size_t blank = 0;
-    size_t with_data = 0;
-    bool voters_differ = false;
-    for (const MemberReport& report : reports_) {
-      if (!report.is_waiting) continue;
-      ++running;
-      if (report.zxid) ++(report.zxid->value() == 0 ? blank : with_data);
-      voters_differ |= report.voters_differ;
-      members = std::max(members, report.peers.size() + 1);
-    }
-    if (running == 0) return;
-    Json numbers = {{"running", running}, {"members", members}};
-    Cause cause = Cause::kQuorumLostRunning;
-    if (voters_differ) {
-      cause = Cause::kVotersDifferAll;
-    } else if (any_refusal()) {
-      cause =
-          Cause::kQuorumLostRefused;  // a server that refuses another one runs, and has its data
-    } else if (2 * running <= members) {
-      cause = Cause::kQuorumUnseen;
-    } else if (with_data == 0 && any([](const auto& report) { return report.awaits_data; })) {
-      cause = running == members ? Cause::kDataLostAll : Cause::kDataLostRunning;
-    } else if (with_data > 0 && 2 * (members - blank) <= members) {
-      cause = Cause::kDataLost;
-      numbers.update({{"withData", with_data}, {"blank", blank}});
-    }
-    add(cause, kEnsemble, std::move(numbers));
-    if (cause != Cause::kQuorumUnseen && doctor::id_owner_of(cause) != Cause::kQuorumLost) return;
-    for (const MemberReport& report : reports_) {
-      judge_links(report);
-      if (with_data > 0 && report.is_waiting && report.zxid == Zxid())
-        add(Cause::kServerNoVoteEmpty, report);
-    }
-  }
-
-  void judge_leader() {
-    size_t leaders = 0;
-    for (const MemberReport& report : reports_) {
-      leaders += report.mode == "leader" || report.mode == "standalone" ? 1U : 0U;
-    }
-    // The leader may be one that could not be asked; somebody follows it.
-    const bool is_followed =
-        !knows_all() && any([](const auto& report) { return report.has_leader(); });
-    if (leaders == 1 || (leaders == 0 && is_followed)) {
-      add(Cause::kGoodLeader, kEnsemble);
-    } else if (leaders > 1) {
-      add(Cause::kLeadersSeveral, kEnsemble, {{"leaders", leaders}});
-    } else if (!lacks_quorum()) {  // else that is said below
-      add(Cause::kQuorumLostNobody, kEnsemble);
-    }
-  }
-
-  [[nodiscard]] bool lacks_quorum() const {
-    if (is_alone()) return false;
-    return !any([](const auto& report) { return report.has_leader(); }) ||
-           !quorum_of(configured_).reached([this](ServerId id) { return is_up(id.value()); });
-  }
-
-  void judge_quorum() {
-    if (const std::string why = why_members_unknown(reports_); !why.empty()) {
-      add(Cause::kServerUnaskedMembers, kEnsemble, {{"why", why}});
-      return;
-    }
-    if (is_alone()) {
-      // A server without server.N entries was set up to run alone.
-      const bool is_member = any([](const auto& report) { return report.has_agreed(); });
-      add(is_member ? Cause::kServerAlone : Cause::kServerAloneStandalone, kEnsemble);
-      return;
-    }
-    const zab::Quorum quorum = quorum_of(configured_);
-    const size_t voters = quorum.voters().size();
-    if (lacks_quorum()) {
-      const auto running = static_cast<size_t>(
-          std::count_if(reports_.begin(), reports_.end(),
-                        [](const auto& report) { return report.answers() || report.is_waiting; }));
-      add(2 * running <= configured_.size() ? Cause::kQuorumUnseen : Cause::kQuorumLostRunning,
-          kEnsemble, {{"running", running}, {"members", configured_.size()}});
-      return;
-    }
-    const QuorumCheck check = quorum_check();
-    std::string critical;
-    for (const zab::Voter& voter : quorum.voters()) {
-      const uint32_t id = voter.id.value();
-      if (check.unhealthy().contains(id) || check.survives({id})) continue;
-      critical += (critical.empty() ? "" : ", ") + std::to_string(id);
-    }
-    const std::vector<int64_t> blamed = blamed_by(check);
-    if (!critical.empty() && check.unhealthy().empty() && !check.unlinked().empty()) {
-      add(Cause::kQuorumThinLinks, kEnsemble,
-          {{"critical", critical}, {"links", check.unlinked_text()}})
-          .blames = blamed;
-    } else if (!critical.empty()) {
-      add(blamed.empty() ? Cause::kQuorumThinFew : Cause::kQuorumThin, kEnsemble,
-          {{"critical", critical}, {"unable", fmt::format("{}", fmt::join(blamed, ", "))}})
-          .blames = blamed;
-    } else if (knows_all() && check.survives()) {
-      add(Cause::kGoodQuorum, kEnsemble,
-          {{"losses", tolerance_text(check.tolerated())}, {"voters", voters}});
-    }
-    if (voters % 2 == 0)
-      add(Cause::kVotersEven, kEnsemble, {{"voters", voters}, {"fewer", voters - 1}});
-  }
-
-  // ---- cells -------------------------------------------------------------------------------
-
-  // What the members have agreed on counts, whatever their files say.
-  [[nodiscard]] const char* how_to_name_cells() const {
-    const auto takes_them = [](const MemberReport& report) {
-      return report.has_agreed() && report.version.find("topod") != std::string::npos;
-    };
-    return any(takes_them)
-               ? "set the cell of each server N: `topoctl member move cell.N=NAME`"
-               : "add cell.N=NAME for each server.N to the configuration of every member";
-  }
-
-  void judge_cells() {
-    if (is_alone()) return;
-    std::map<std::string, std::set<uint32_t>> cells;
-    std::string homeless;
-    for (const ConfiguredMember& member : configured_) {
-      if (member.is_observer) continue;
-      if (member.cell.empty()) {
-        homeless += (homeless.empty() ? "" : ", ") + std::to_string(member.id);
-      } else {
-        cells[member.cell].insert(member.id);
-      }
-    }
-    if (!homeless.empty() && (is_global_ || !cells.empty())) {
-      add(cells.empty() ? Cause::kCellsUnnamedAll : Cause::kCellsUnnamed, "cells",
-          {{"homeless", homeless}, {"remedy", how_to_name_cells()}});
-    }
-    if (!is_global_) return;
-    if (cells.size() < 2) {
-      if (homeless.empty() && !cells.empty()) {
-        add(Cause::kGoodCellsOne, "cells", {{"cell", cells.begin()->first}});
-      }
-      return;
-    }
-    const zab::Quorum quorum = quorum_of(configured_);
-    const QuorumCheck check = quorum_check();
-    bool survives_all = check.survives();
-    for (const auto& [cell, members] : cells) {
-      const bool is_dispensable = QuorumCheck(quorum).survives(members);
-      if (is_dispensable && check.survives() && !check.survives(members)) {
-        survives_all = false;
-        add(Cause::kCellAtRisk, "cell " + cell).blames = blamed_by(check);
-      }
-      if (is_dispensable) continue;
-      survives_all = false;
-      add(Cause::kCellVital, "cell " + cell,
-          {{"inCell", members.size()}, {"voters", quorum.voters().size()}});
-    }
-    if (survives_all && homeless.empty() && knows_all()) {
-      std::vector<ServerIds> parts;
-      parts.reserve(cells.size());
-      for (const auto& [cell, members] : cells) parts.push_back(members);
-      add(Cause::kGoodCells, "cells",
-          {{"losses", tolerance_text(check.tolerated(parts))}, {"cells", cells.size()}});
-    }
-  }
-
-  // ---- one member ----------------------------------------------------------------------------
-
-  [[nodiscard]] bool any_refusal() const {
-    return any([](const MemberReport& report) {
-      return std::ranges::any_of(report.peers,
-                                 [](const PeerReport& peer) { return peer.refusal.has_value(); });
-    });
-  }
-
-  // If only one end hears nothing, the other one may just have been paused.
-  [[nodiscard]] bool is_mutually_silent(const MemberReport& report, const PeerReport& peer) const {
-    const auto is_silent_too = [&](const PeerReport& back) {
-      return back.is_silent && report.id == back.id;
-    };
-    return peer.is_silent && any([&](const MemberReport& other) {
-             return other.id == peer.id && std::ranges::any_of(other.peers, is_silent_too);
-           });
-  }
-
-  void judge_links(const MemberReport& report) {
-    judge_refused_links(report);
-    for (const PeerReport& peer : report.peers) {
-      if ((peer.is_linked && !is_mutually_silent(report, peer)) || peer.refusal) continue;
-      add(peer.is_unresolved ? Cause::kLinkLostName : Cause::kLinkLost, report,
-          {{"member", peer.id}, {"line", peer.line + (peer.is_linked ? ", but silent" : "")}})
-          .servers.push_back(peer.id);
-    }
-  }
-
-  void judge_refused_links(const MemberReport& report) {
-    for (const PeerReport& peer : report.peers) {
-      if (peer.is_linked || !peer.refusal) continue;
-      add(Cause::kMembersRefuse, report,
-          {{"member", peer.id}, {"why", peer.refusal->why}, {"remedy", peer.refusal->advice}})
-          .servers.push_back(peer.id);
-    }
-  }
-
-  void judge_member(const MemberReport& report) {
-    if (report.voters_differ) add(Cause::kVotersDiffer, report);
-    judge_links(report);
-    if (report.mode == "read-only") {
-      add(Cause::kServerWaitsReads, report);
-    } else if (report.is_stalled()) {
-      add(Cause::kServerWaits, report, {{"why", "its leader does not respond"}});
-    }
-    if (!report.withheld.empty()) {
-      add(report.mntr.empty() ? Cause::kServerUnaskedConfined : Cause::kServerUnaskedLogin, report,
-          {{"why", report.withheld}});
-    } else if (!report.query_error.empty()) {
-      add(Cause::kServerUnaskedFailed, report, {{"why", report.query_error}});
-    } else if (report.mntr.empty()) {
-      add(Cause::kServerUnaskedMntr, report);
-    }
-    if (report.mntr.empty()) return;
-    judge_vote(report);
-    if (report.has_lost_files()) {
-      judge_lost_data_dir(report);
+    if (cause == nullptr) {
+      causes.push_back(std::move(effect));
     } else {
-      judge_refusals(report);
-      judge_disk(report, "data");
-      judge_disk(report, "log");
-      judge_inodes(report);
-      judge_reclaimable(report);
-    }
-    judge_memory(report);
-    judge_load(report);
-    judge_certificates(report);
-    judge_revocation_lists(report);
-    judge_latency(report);
-  }
-
-  void judge_vote(const MemberReport& report) {
-    const bool is_voter = std::any_of(configured_.begin(), configured_.end(), [&](const auto& one) {
-      return one.id == report.id && !one.is_observer;
-    });
-    if (is_voter && report.number("votes") == 0) add(Cause::kServerNoVote, report);
-  }
-
-  // A restart drops the copy in memory, so it is advised only if a quorum has the data on disk.
-  void judge_lost_data_dir(const MemberReport& report) {
-    is_short_of_disk_ = true;
-    if (report.number("data_directory_remounted") > 0) {
-      add(Cause::kDataRemovedMount, report);
-      return;
-    }
-    const auto has_data = [this](ServerId id) {
-      return any([id](const MemberReport& one) {
-        return one.id == id.value() && one.answers() && !one.has_lost_files();
-      });
-    };
-    const bool is_safe = !is_alone() && quorum_of(configured_).reached(has_data);
-    const bool is_all = report.number("data_directory_lost") > 0;
-    add(!is_safe ? Cause::kDataRemovedLast
-        : is_all ? Cause::kDataRemoved
-                 : Cause::kDataRemovedLog,
-        report, {{"directory", is_all ? "data" : "WAL"}});
-  }
-
-  // What is so now; how much is free says only what may come.
-  void judge_refusals(const MemberReport& report) {
-    if (!report.refuses_writes()) return;
-    is_short_of_disk_ = true;
-    if (has_full_disk(reports_, report)) {
-      add(report.number("sessions_refused") > 0 ? Cause::kDiskFullSessions : Cause::kDiskFull,
-          report);
-    } else {
-      add(Cause::kWritesRefused, report).blames = blamed_by(quorum_check());
+      put_below(*cause, std::move(effect));
     }
   }
+  return causes;
+}
 
-  void judge_memory(const MemberReport& report) {
-    const auto is_full = [](const MemberReport& one) { return one.number("memory_full") > 0; };
-    if (report.number("memory_refuses_writes") > 0 && !any(is_full))
-      add(Cause::kMemoryFullOther, report);
-    const int64_t limit = report.number("memory_limit_bytes").value_or(0);
-    const int64_t used = report.number("memory_used_bytes").value_or(0);
-    if (limit <= 0 || (!is_full(report) && used < limit / 100 * kMemoryWarningPercent)) return;
-    constexpr std::string_view kKey = "memory_used_bytes_";
-    std::pair<int64_t, std::string> largest;
-    for (const auto& [key, value] : report.mntr) {
-      if (!key.starts_with(kKey)) continue;
-      largest = std::max(largest, {parse_number(value).value_or(0), key.substr(kKey.size())});
-    }
-    add(is_full(report) ? Cause::kMemoryFull : Cause::kMemoryHigh, report,
-        {{"usedBytes", used},
-         {"limitBytes", limit},
-         {"largest", largest.second},
-         {"largestBytes", largest.first}});
+// ---- gaps in the records -----------------------------------------------------------------------
+
+void add_gaps(const std::vector<Record>& records, Span span, std::vector<Finding>& findings) {
+  for (const Record& record : records) {
+    const bool is_from_its_birth =
+        std::any_of(record.events.begin(), record.events.end(),
+                    [](const Event& event) { return event.name == "start" && event.holds("new"); });
+    const int64_t needed_ms = is_from_its_birth ? span.to_ms : span.from_ms;
+    if (record.is_told && record.since_ms <= needed_ms) continue;
+    const std::string why = record.silent + record.untold;
+    Finding gap =
+        !record.is_told
+            ? finding_of(Cause::kRecordShortNone, name_of(record),
+                         {{"why", why.empty() ? "the server has no flight recorder" : why}})
+        : record.file.empty()
+            ? finding_of(Cause::kRecordShortFile, name_of(record))
+            : finding_of(Cause::kRecordShort, name_of(record), {{"file", record.file}});
+    gap.servers = {record.server};
+    gap.is_over = record.is_told;
+    if (record.is_told) gap.from_ms = gap.to_ms = record.since_ms;
+    findings.push_back(std::move(gap));
   }
+}
 
-  void judge_disk(const MemberReport& report, const std::string& disk) {
-    const auto free = report.number(disk + "_disk_free_bytes");
-    const auto total = report.number(disk + "_disk_total_bytes");
-    if (report.unmeasured_disk == disk) add(Cause::kServerUnaskedDisk, report, {{"disk", disk}});
-    if (!free || !total) return;
-    least_free_bytes_ = std::min(least_free_bytes_.value_or(*free), *free);
-    if (disk == "log" && report.number("data_disk_total_bytes") == total &&
-        report.number("data_disk_free_bytes") == free) {
-      return;  // it is the same one
-    }
-    const bool short_share =
-        static_cast<double>(*free) < static_cast<double>(*total) * kFreeWarningShare;
-    const bool grave = *free < kFreeProblemBytes;
-    if (!grave && !short_share && *free >= std::min(kFreeWarningBytes, *total / 2)) return;
-    // A small part of a large disk is a lot all the same.
-    if (!grave && *free >= 10 * kFreeWarningBytes) return;
-    is_short_of_disk_ = true;
-    add(grave ? Cause::kDiskLowGrave : Cause::kDiskLow, report,
-        {{"disk", disk}, {"freeBytes", *free}, {"totalBytes", *total}});
-  }
-
-  // Some file systems create inodes on demand, and run out of them only when they are full.
-  void judge_inodes(const MemberReport& report) {
-    const int64_t free = report.number("disk_free_inodes").value_or(kFreeWarningInodes);
-    if (free >= kFreeWarningInodes || is_short_of_space(report)) return;
-    is_short_of_disk_ = true;
-    add(Cause::kDiskLowInodes, report, {{"freeInodes", free}});
-  }
-
-  // Space that an operator can win back.
-  void judge_reclaimable(const MemberReport& report) {
-    if (const int64_t bytes = report.number("quarantined_bytes").value_or(0); bytes > 0) {
-      std::string place = data_dir_of(report);
-      const auto log_dir = report.conf.find("dataLogDir");
-      if (log_dir != report.conf.end() && log_dir->second != place + "/wal" &&
-          log_dir->second != place) {
-        place += " or " + log_dir->second;
-      }
-      add(Cause::kDiskQuarantine, report, {{"dataDir", place}, {"quarantinedBytes", bytes}});
-    }
-    const int64_t needs = report.number("compaction_needs_bytes").value_or(0);
-    const int64_t lacks = needs - report.number("data_disk_free_bytes").value_or(needs);
-    const int64_t frees = report.number("compaction_frees_bytes").value_or(0);
-    const int64_t inodes = report.number("disk_free_inodes").value_or(kCompactionInodes);
-    if (lacks > 0) {
-      add(Cause::kDiskCompaction, report,
-          {{"freesBytes", frees}, {"lacksBytes", lacks + kCompactionMarginBytes}});
-    } else if (frees > 0 && inodes < kCompactionInodes) {
-      add(Cause::kDiskCompactionInodes, report, {{"freesBytes", frees}});
-    }
-  }
-
-  // As in ZooKeeper, `conf` names the directory of the database, which lies in the data directory.
-  static std::string data_dir_of(const MemberReport& report) {
-    const auto dir = report.conf.find("dataDir");
-    if (dir == report.conf.end()) return "its data directory";
-    const size_t name = dir->second.rfind('/');
-    const bool is_tree =
-        name != std::string::npos && dir->second.substr(name).starts_with("/tree.");
-    return is_tree ? dir->second.substr(0, name) : dir->second;
-  }
-
-  void judge_load(const MemberReport& report) {
-    const int64_t drops = report.number("dropped_commits_count").value_or(0);
-    if (drops > 0) {
-      add(Cause::kDivergedLost, report, {{"dataDir", data_dir_of(report)}});
-    } else if (report.number("digest_mismatches_count").value_or(0) > 0) {
-      add(Cause::kDiverged, report);
-    }
-    const auto open = report.number("open_file_descriptor_count");
-    const auto most = report.number("max_file_descriptor_count");
-    if (open && most && *most > 0 && *open * 10 > *most * 8) {
-      add(Cause::kFilesShort, report, {{"open", *open}, {"most", *most}});
-    }
-    if (report.stalled_wal_ms) return;
-    const double flush_ms = metric(report, "avg_fsynctime");
-    if (report.flush_ms > kAgreementWarningMs / 2) {
-      add(Cause::kDiskSlowNow, report, {{"flushMs", std::round(*report.flush_ms)}});
-    } else if (flush_ms > kFlushWarningMs) {
-      add(Cause::kDiskSlowMean, report, {{"flushMs", std::round(flush_ms)}});
-    }
-  }
-
-  void judge_certificates(const MemberReport& report) {
-    constexpr std::string_view kKey = "tls_certificate_expiry_seconds_";
-    for (const auto& [key, value] : report.mntr) {
-      if (!key.starts_with(kKey)) continue;
-      const int64_t left_s = parse_number(value).value_or(0);
-      const int64_t days = left_s / kDayS;
-      if (days >= kCertificateWarningDays) continue;
-      add(left_s < 0  ? Cause::kCertificateEnded
-          : days == 0 ? Cause::kCertificateEndsToday
-                      : Cause::kCertificateEnds,
-          report, {{"port", key.substr(kKey.size())}, {"days", days}, {"leftMs", left_s * 1'000}});
-    }
-  }
-
-  void judge_revocation_lists(const MemberReport& report) {
-    constexpr std::string_view kKey = "tls_revocation_list_expiry_seconds_";
-    for (const auto& [key, value] : report.mntr) {
-      if (!key.starts_with(kKey)) continue;
-      const std::string port = key.substr(kKey.size());
-      const int64_t left_s = parse_number(value).value_or(0);
-      const double lifetime_s = metric(report, "tls_revocation_list_lifetime_seconds_" + port);
-      if (left_s > tls::list_reserve_s(static_cast<int64_t>(lifetime_s))) continue;
-      add(left_s <= 0 ? Cause::kRevocationsEnded : Cause::kRevocationsEnd, report,
-          {{"port", port}, {"leftMs", left_s * 1'000}});
-    }
-  }
-
-  void judge_latency(const MemberReport& report) {
-    if (!report.agreement_error.empty() && report.withheld.empty()) {
-      add(Cause::kServerUnaskedCheck, report,
-          {{"check", "the latency"}, {"why", report.agreement_error}});
-    }
-    if (!report.agreement_ms || is_alone()) return;
-    farthest_ms_ = std::max(farthest_ms_.value_or(0), *report.agreement_ms);
-    if (*report.agreement_ms > kAgreementWarningMs) {
-      // Any slow disk may be what it waits for.
-      add(Cause::kMembersFar, report, {{"agreementMs", std::round(*report.agreement_ms)}}).blames =
-          voter_ids();
-    }
-  }
-
-  void say_what_is_well() {
-    if (least_free_bytes_ && !is_short_of_disk_) {
-      add(Cause::kGoodDisks, "disks", {{"freeBytes", *least_free_bytes_}});
-    }
-    if (farthest_ms_ && *farthest_ms_ <= kAgreementWarningMs) {
-      add(Cause::kGoodLatency, "latency",
-          {{"agreementMs", std::max(std::round(*farthest_ms_ * 10) / 10, 0.1)}});
-    }
-  }
-
-  static double metric(const MemberReport& report, const std::string& key) {
-    const auto found = report.mntr.find(key);
-    return found == report.mntr.end() ? 0 : std::strtod(found->second.c_str(), nullptr);
-  }
-
-  const std::vector<MemberReport>& reports_;
-  bool is_global_;
-  std::vector<ConfiguredMember> configured_;  // as the first that answers has it
-  std::optional<int64_t> least_free_bytes_;
-  bool is_short_of_disk_ = false;
-  std::optional<double> farthest_ms_;
-};
+void sort_gravest_first(std::vector<Finding>& findings) {
+  std::stable_sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
+    return std::pair(a.severity, a.is_over ? a.from_ms : 0) <
+           std::pair(b.severity, b.is_over ? b.from_ms : 0);
+  });
+}
 
 }  // namespace
 
-std::vector<Finding> diagnose(const std::vector<MemberReport>& reports, bool is_global) {
-  return Diagnosis(reports, is_global).run();
+std::vector<Finding> diagnose(const std::vector<Record>& records, std::vector<MemberReport> reports,
+                              Span span, bool is_global) {
+  const int64_t now_ms = std::max(span.to_ms, end_of(records));
+  // A server that does not serve tells its id only in its record.
+  for (MemberReport& report : reports) {
+    const auto record = std::ranges::find(records, report.address, &Record::address);
+    if (report.id || record == records.end() || !record->is_told) continue;
+    report.id = static_cast<uint32_t>(record->server);
+  }
+  Examination exam(reports, records, is_global);
+  run_checks(exam);
+  std::vector<Finding> findings = std::move(exam.current);
+  std::vector<Finding> recorded = merge_repeats(std::move(exam.recorded));
+  const auto is_outside = [&](int64_t margin_ms) {
+    return [=](const Finding& finding) {
+      return finding.from_ms > span.to_ms + margin_ms ||
+             (finding.is_over && finding.to_ms < span.from_ms - margin_ms);
+    };
+  };
+  // A cause may lie just before the span, and its effects inside.
+  std::erase_if(recorded, is_outside(kMinuteMs));
+  if (span.to_ms + kMinuteMs < now_ms) {
+    // A fault without a start time may have begun after the span.
+    std::erase_if(recorded, [](const Finding& finding) { return finding.from_ms == 0; });
+  }
+  std::erase_if(recorded, [&](const Finding& one) { return is_refuted(one, reports); });
+  add_recorded(std::move(recorded), !reports.empty(), findings);
+  add_gaps(records, span, findings);
+  findings = group_by_cause(std::move(findings), now_ms);
+  std::erase_if(findings, [&](const Finding& finding) {
+    return finding.kind != Cause::kRecordShort && is_outside(0)(finding) &&
+           std::all_of(finding.with.begin(), finding.with.end(), is_outside(0));
+  });
+  const bool is_recorded = std::any_of(records.begin(), records.end(), [&](const Record& record) {
+    return record.is_told && record.since_ms <= span.to_ms;
+  });
+  if (reports.empty() && is_recorded && !any_trouble(findings)) {
+    findings.push_back(finding_of(Cause::kGoodPast, kEnsemble));
+  }
+  sort_gravest_first(findings);
+  return findings;
 }
 
-}  // namespace topod::ctl
+std::vector<Finding> as_of_now(std::vector<Finding> findings) {
+  const auto is_gap = [](const Finding& finding) { return finding.kind == Cause::kRecordShort; };
+  std::erase_if(findings, is_gap);
+  for (Finding& finding : findings) {
+    std::erase_if(finding.with, is_gap);
+    if (finding.is_over && kMootWhenOver.contains(finding.kind)) finding.advice.clear();
+    if (finding.is_over) finding.severity = std::max(finding.severity, Severity::kNote);
+  }
+  sort_gravest_first(findings);
+  return findings;
+}
+
+}  // namespace topod::ctl::doctor

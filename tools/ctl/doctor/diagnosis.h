@@ -1,21 +1,28 @@
-// How things stand: from what the members of one ensemble say now to all that is wrong, each thing
-// for itself. judgement.h adds their records, and tells it once. Pure.
+// Runs all checks on one ensemble, and reports each cause once, with its effects below it. Doctor
+// and the web UI both show this diagnosis. Pure.
 #pragma once
 
-#include <cstdint>
-#include <string>
 #include <vector>
 
 #include "tools/ctl/base/finding.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/doctor/cause.h"
+#include "tools/ctl/doctor/records.h"
 #include "tools/ctl/reports/member.h"
 
-namespace topod::ctl {
+namespace topod::ctl::doctor {
 
-// Members that take longer to agree are far from each other, or have a slow disk.
-inline constexpr double kAgreementWarningMs = 100;
+// The records should begin this long before a span, because a client is compared with its past.
+inline constexpr int64_t kComparedWithMs = kDayMs;
 
-// `is_global`: of the ensemble that has to survive the loss of any cell.
-[[nodiscard]] std::vector<Finding> diagnose(const std::vector<MemberReport>& reports,
+// Returns the findings that touch `span`, the gravest first. The reports describe its end. Either
+// list may be empty. `is_global` says that the ensemble has to survive the loss of any cell.
+[[nodiscard]] std::vector<Finding> diagnose(const std::vector<Record>& records,
+                                            std::vector<MemberReport> reports, Span span,
                                             bool is_global);
 
-}  // namespace topod::ctl
+// Turns each finding that is over into a note, so that a script goes on once the member that it has
+// restarted is back.
+[[nodiscard]] std::vector<Finding> as_of_now(std::vector<Finding> findings);
+
+}  // namespace topod::ctl::doctor

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -18,10 +17,8 @@
 #include "proto/base/local_socket.h"
 #include "server/config/config.h"
 #include "server/join/client_list.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
-#include "tools/ctl/reports/presented.h"
 #include "tools/ctl/setup/rekeying.h"
 
 namespace topod::ctl {
@@ -137,8 +134,7 @@ void examine_process(const std::string& socket_path, MemberReport::Machine& mach
 bool answers_at_own_address(const MemberReport& report, const Asking& asking) {
   const auto address = client::parse_addresses(report.address);
   return !report.socket.empty() && address && !address->front().is_local() &&
-         client::four_letter_word(address->front(), "srvr",
-                                  std::chrono::milliseconds(asking.timeout_ms), asking.tls);
+         ask_member(address->front(), asking, UpTo::kState).runs;
 }
 
 Finding unchecked(const char* check, const client::Error& error) {
@@ -155,13 +151,13 @@ std::string end_of_journal(const std::string& unit, int lines) {
 
 void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report) {
   const config::Config& settings = *local.settings;
-  if (!local.config_error.empty()) report.restart_error = local.config_error;
+  report.machine.config_error = local.config_error;
   std::error_code ignored;
   const std::filesystem::path file = std::filesystem::absolute(settings.file, ignored);
   examine_unit(file, report.machine);
-  if (report.is_closed) {
+  if (report.is_closed()) {
     examine_log(file, report.machine);
-  } else if (report.is_timed_out) {
+  } else if (report.is_timed_out()) {
     examine_process(socket_of(settings), report.machine);
   }
   std::string why = local.address_error();
@@ -181,8 +177,7 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
   if (!steps && steps.error().is(ErrorCode::kNoNode)) return {};
   if (!steps) return {unchecked("the last rekey", steps.error())};
   std::vector<uint32_t> members;
-  members.reserve(report.configured.size());
-  for (const ConfiguredMember& member : report.configured) members.push_back(member.id);
+  for (const status::Member& member : report.members()) members.push_back(member.id());
   if (const auto behind = members_holding_up_rekey(steps->bytes(), members); !behind.empty()) {
     Finding finding = doctor::finding_of(Cause::kRekeyUnfinished, kEnsemble,
                                          {{"behind", fmt::format("{}", fmt::join(behind, ", "))}});
@@ -209,14 +204,14 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
 }
 
 std::vector<Finding> ending_clients(Context& context, const std::vector<MemberReport>& reports) {
-  std::map<std::string, tls::Presented> earliest;
+  std::map<std::string, status::Metrics::Presented> earliest;
   for (const MemberReport& report : reports) {
-    for (const tls::Presented& one : presented_at(report)) {
-      if (one.until_s - join::kClientWarningS > wall_ms() / 1'000 ||
-          one.client == tls::kMemberToolName)
+    for (const auto& one : report.metrics().presented()) {
+      if (one.until_s() - join::kClientWarningS > wall_ms() / 1'000 ||
+          one.client() == tls::kMemberToolName)
         continue;
-      tls::Presented& known = earliest.try_emplace(one.client, one).first->second;
-      if (one.until_s < known.until_s) known = one;
+      status::Metrics::Presented& known = earliest.try_emplace(one.client(), one).first->second;
+      if (one.until_s() < known.until_s()) known = one;
     }
   }
   std::vector<Finding> findings;
@@ -224,7 +219,7 @@ std::vector<Finding> ending_clients(Context& context, const std::vector<MemberRe
   for (const auto& [name, one] : earliest) {
     findings.push_back(doctor::finding_of(
         Cause::kCertificateEndsPresented, "client " + name,
-        {{"until", time_text(one.until_s)}, {"name", name}, {"address", one.address}}));
+        {{"until", time_text(one.until_s())}, {"name", name}, {"address", one.address()}}));
   }
   const auto is_own = [](const MemberReport& one) {
     return !one.socket.empty() && one.has_leader();

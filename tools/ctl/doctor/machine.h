@@ -7,7 +7,7 @@
 
 #include "tools/ctl/base/finding.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl {
 

@@ -7,14 +7,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <set>
 #include <string>
 
 #include "proto/base/local_socket.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/machine.h"
@@ -166,9 +164,8 @@ std::optional<std::vector<Finding>> examine_proxies_alone(Context& context) {
   if (context.sphere_name() != std::string() || context.local_server() != nullptr) {
     return std::nullopt;
   }
-  const auto usual = client::four_letter_command(
-      {"127.0.0.1"}, "srvr", std::chrono::milliseconds(context.short_timeout_ms()));
-  if (usual || usual.error().kind != client::ConnectionError::kConnect) return std::nullopt;
+  if (!ask_member({"127.0.0.1"}, {context.short_timeout_ms()}, UpTo::kState).is_closed())
+    return std::nullopt;
   std::vector<Finding> findings = examine_proxies(context, {});
   if (found.is_unit_hidden) {
     findings.push_back(

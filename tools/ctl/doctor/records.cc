@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tools/ctl/base/moments.h"
+#include "tools/ctl/doctor/thresholds.h"
 
 namespace topod::ctl::doctor {
 
@@ -242,7 +243,8 @@ double Minute::seconds() const {
 }
 
 bool Minute::is_starved() const {
-  return stalls >= kStarvedStalls && stalled_ms >= std::max(kStarvedMs, (to_ms - from_ms) / 4);
+  return stalls >= kStarvedStalls &&
+         stalled_ms >= std::max(kStarvedMs, (to_ms - from_ms) * kStarvedPercent / 100);
 }
 
 const Minute* Record::look_after(const Minute& minute) const {

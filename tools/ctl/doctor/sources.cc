@@ -1,13 +1,11 @@
 #include "tools/ctl/doctor/sources.h"
 
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
 #include <future>
 #include <utility>
 
 #include "server/config/config.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
 
@@ -33,8 +31,7 @@ Result<std::string> text_at(const std::string& path) {
 
 std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& asking) {
   Asked asked{member.address, member.id.value_or(0), wall_ms(), wall_ms()};
-  const auto address = client::parse_addresses(member.endpoint());
-  if (!member.runs || member.is_foreign || !address) {
+  if (!member.runs || member.is_foreign) {
     // One that may well run is not to be called dead later.
     (member.is_unknown() ? asked.untold : asked.silent) = member.unreachable;
     // Its data directory shows how it ended, and why it did not start again.
@@ -43,26 +40,25 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
            (has_files ? text_at(asking.local->settings->data_dir).value_or("") : "");
   }
   // ZooKeeper would write a warning into its log each time.
-  if (!member.version.empty() && member.version.find("topod") == std::string::npos) {
+  if (member.status.has_version() && !member.has(status::FLIGHT_RECORDER)) {
     return line_of(asked);
   }
   // As a time before its now: its clock may be wrong.
   const int64_t ago_ms = std::max<int64_t>(asked.sent_ms - since_ms, 1);
-  const auto answer =
-      client::four_letter_word(address->front(), "past -" + std::to_string(ago_ms) + "\n",
-                               std::chrono::milliseconds(asking.timeout_ms), asking.tls);
+  const auto answer = ask_listing(member, "past -" + std::to_string(ago_ms) + "\n", asking);
   asked.received_ms = wall_ms();
   if (answer && answer->starts_with('{')) {
     return line_of(asked) + *answer + (answer->ends_with('\n') ? "" : "\n");
   }
-  // Who does not know the word ends the connection, in one way or another, and at once.
-  if (answer && is_whitelist_refusal(*answer)) {
-    asked.untold = why_not_executed(*answer);
-    asked.is_withheld = !why_withheld(*answer).empty();
+  const ExitCode code = answer ? ExitCode::kUnreachable : answer.error().code;
+  asked.is_withheld = code == ExitCode::kForbidden;
+  if (code != ExitCode::kUnreachable) {
+    asked.untold = answer.error().what;
   } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
     asked.untold = "timed out";
-  } else if (!answer && member.lists_etcd_clients()) {
-    asked.untold = answer.error();
+  } else if (!answer && member.has(status::ETCD_LISTINGS)) {
+    // An earlier version may not know the command, and then closes the connection.
+    asked.untold = answer.error().what;
   }
   return line_of(asked);
 }

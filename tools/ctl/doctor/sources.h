@@ -7,7 +7,7 @@
 
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/doctor/records.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl::doctor {
 

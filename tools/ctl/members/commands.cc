@@ -10,7 +10,6 @@
 #include "server/state/configuration.h"
 #include "server/state/path.h"
 #include "storage/identity.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/change.h"
@@ -124,14 +123,10 @@ void print_members(Context& context, const ListOptions& options,
 bool is_isolated_for_long(Context& context) {
   const auto servers = find_servers(context);
   if (!servers || servers->asking.local == nullptr) return false;
-  const auto srvr =
-      client::four_letter_word(servers->addresses.front(), "srvr",
-                               std::chrono::milliseconds(context.timeout_ms()), servers->tls.get());
-  MemberReport report;
-  read_srvr(srvr.value_or(""), report);
-  return report.is_waiting && !report.peers.empty() &&
-         std::ranges::all_of(report.peers, [&](const PeerReport& peer) {
-           return peer.lost_ms_ago > context.timeout_ms();
+  const MemberReport own = ask_member(servers->addresses.front(), servers->asking, UpTo::kState);
+  return own.is_waiting() && !own.peers().empty() &&
+         std::ranges::all_of(own.peers(), [&](const status::Peer& peer) {
+           return peer.lost_ms_ago() > context.timeout_ms();
          });
 }
 

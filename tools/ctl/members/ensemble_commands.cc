@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cmath>
 #include <functional>
@@ -16,6 +15,7 @@
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/reports/member.h"
 #include "tools/ctl/reports/servers.h"
+#include "tools/ctl/reports/text_status.h"
 
 namespace topod::ctl {
 
@@ -23,57 +23,49 @@ namespace {
 
 // ---- status ------------------------------------------------------------------------------------
 
-const ConfiguredMember* configured(const std::vector<MemberReport>& reports,
-                                   std::optional<uint32_t> id) {
-  for (const MemberReport& report : reports) {
-    for (const ConfiguredMember& member : report.configured) {
-      if (member.id == id) return &member;
-    }
-  }
-  return nullptr;
-}
-
 std::string id_text(const MemberReport& report) {
   return report.id ? std::to_string(*report.id) : "";
 }
 
 // Transactions behind the leader, as the leader counts them.
 std::string lag_of(const MemberReport& member) {
-  if (member.mode == "leader" || member.mode == "standalone") return "0";
+  if (member.leads()) return "0";
   return member.lag_transactions ? std::to_string(*member.lag_transactions) : "";
 }
 
 std::string free_text(const MemberReport& report) {
-  const auto free = report.number("data_disk_free_bytes");
-  if (!free) return "";
-  return size_text(static_cast<uint64_t>(*free)) + (report.refuses_writes() ? ", no writes" : "");
+  const status::Metrics& disks = report.metrics();
+  if (!disks.has_data_disk_free_bytes()) return "";
+  return size_text(static_cast<uint64_t>(disks.data_disk_free_bytes())) +
+         (disks.writes_refused() ? ", no writes" : "");
 }
 
 // Also of one that does not serve, if it tells: zero where the data are lost.
 std::string zxid_text(const MemberReport& report) {
-  return report.zxid ? hex_number(report.zxid->value()) : "";
+  return report.status.has_zxid() ? hex_number(report.status.zxid()) : "";
 }
 
 // As it says itself; it does not know that it is a guest.
 std::string role_of(const std::vector<MemberReport>& reports, const MemberReport& report) {
-  return report.answers() && is_guest(reports, report) ? "guest" : report.mode;
+  return report.answers() && is_guest(reports, report) ? "guest" : name_of(report.mode());
 }
 
 Cell mode_cell(const std::vector<MemberReport>& reports, const MemberReport& report) {
   if (report.is_foreign) return Cell("foreign", Colour::kBad);
-  if (report.is_waiting) return Cell("not serving", Colour::kBad);
+  if (report.is_waiting()) return Cell("not serving", Colour::kBad);
   if (report.is_unknown()) return Cell("unknown", Colour::kWarning);
   if (!report.answers()) return Cell("down", Colour::kBad);
-  if (report.mode == "read-only") return Cell(report.mode, Colour::kWarning);
-  return Cell(role_of(reports, report), report.mode == "leader" ? Colour::kGood : Colour::kNone);
+  if (report.mode() == status::READ_ONLY) return Cell(name_of(report.mode()), Colour::kWarning);
+  return Cell(role_of(reports, report),
+              report.mode() == status::LEADER ? Colour::kGood : Colour::kNone);
 }
 
 // From this member to each of the others, by their ids, as far as it has measured them.
 std::map<uint32_t, double> round_trips_ms(const MemberReport& report) {
   std::map<uint32_t, double> trips_ms;
-  for (const PeerReport& peer : report.peers) {
-    const auto trip_us = report.number(fmt::format("peer_round_trip_us_{}", peer.id));
-    if (trip_us) trips_ms[static_cast<uint32_t>(peer.id)] = static_cast<double>(*trip_us) / 1000;
+  for (const status::Peer& peer : report.peers()) {
+    if (peer.has_round_trip_us())
+      trips_ms[peer.id()] = static_cast<double>(peer.round_trip_us()) / 1000;
   }
   return trips_ms;
 }
@@ -108,21 +100,18 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
   const std::string lag = lag_of(report);
   if (!lag.empty()) json["lag"] = parse_number(lag).value_or(0);
   if (report.lags() || (report.has_leader() && !lag.empty())) json["lagMs"] = report.lag_ms;
-  json["version"] = report.version;
+  json["version"] = report.status.version();
   json["answerMs"] = std::round(report.answer_ms * 1000) / 1000;
-  const ConfiguredMember* member = configured(reports, report.id);
-  json["cell"] = member == nullptr ? "" : member->cell;
-  const std::array<std::pair<const char*, const char*>, 6> stats = {
-      {{"sessions", "global_sessions"},
-       {"connections", "num_alive_connections"},
-       {"znodes", "znode_count"},
-       {"dataBytes", "approximate_data_size"},
-       {"diskFreeBytes", "data_disk_free_bytes"},
-       {"uptimeMs", "uptime"}}};
-  for (const auto& [name, key] : stats) {
-    if (const auto value = report.number(key)) json[name] = *value;
-  }
-  if (report.number("writes_refused")) json["refusesWrites"] = report.refuses_writes();
+  const status::Member* member = entry_of(reports, report.id);
+  json["cell"] = member == nullptr ? "" : member->cell();
+  const status::Metrics& metrics = report.metrics();
+  if (metrics.has_global_sessions()) json["sessions"] = metrics.global_sessions();
+  if (metrics.has_num_alive_connections()) json["connections"] = metrics.num_alive_connections();
+  if (metrics.has_znode_count()) json["znodes"] = metrics.znode_count();
+  if (metrics.has_approximate_data_size()) json["dataBytes"] = metrics.approximate_data_size();
+  if (metrics.has_data_disk_free_bytes()) json["diskFreeBytes"] = metrics.data_disk_free_bytes();
+  if (metrics.has_uptime()) json["uptimeMs"] = metrics.uptime();
+  if (metrics.has_writes_refused()) json["refusesWrites"] = metrics.writes_refused();
   for (const auto& [peer, trip_ms] : round_trips_ms(report)) {
     json["roundTripsMs"][std::to_string(peer)] = trip_ms;
   }
@@ -165,20 +154,23 @@ Table status_table(bool with_cluster) {
 void add_status_rows(const std::string& cluster, const std::vector<MemberReport>& reports,
                      Table& table, Json& json) {
   for (const MemberReport& report : reports) {
-    const ConfiguredMember* member = configured(reports, report.id);
+    const status::Member* member = entry_of(reports, report.id);
+    json.push_back(report_json(reports, report));
+    const auto count = [&](const char* name) {
+      return json.back().contains(name) ? json.back()[name].dump() : "";
+    };
     std::vector<Cell> row = {id_text(report),
                              report.address,
-                             member == nullptr ? "" : member->cell,
+                             member == nullptr ? "" : member->cell(),
                              mode_cell(reports, report),
                              zxid_text(report),
                              Cell(lag_of(report), report.lags() ? Colour::kWarning : Colour::kNone),
-                             report.text("global_sessions"),
-                             report.text("num_alive_connections"),
-                             report.text("znode_count"),
+                             count("sessions"),
+                             count("connections"),
+                             count("znodes"),
                              free_text(report),
-                             report.version,
+                             report.status.version(),
                              report.answers() ? fmt::format("{:.1f} ms", report.answer_ms) : ""};
-    json.push_back(report_json(reports, report));
     if (!cluster.empty()) {
       row.insert(row.begin(), cluster);
       json.back()["ensemble"] = cluster;
@@ -190,7 +182,7 @@ void add_status_rows(const std::string& cluster, const std::vector<MemberReport>
 // Reports what is wrong, after `prefix`, and returns the exit code.
 int judge_status(Context& context, const StatusOptions& options, const std::string& prefix,
                  const std::vector<MemberReport>& reports) {
-  if (std::any_of(reports.begin(), reports.end(), changes_members)) {
+  if (std::ranges::any_of(reports, &MemberReport::changes_members)) {
     context.out().note(prefix + "A membership change is in progress.");
   }
   for (const MemberReport& report : reports) {
@@ -203,21 +195,19 @@ int judge_status(Context& context, const StatusOptions& options, const std::stri
     if (!missing.empty()) context.warn(prefix + "not all members have rejoined: " + missing);
     return missing.empty() ? kDone : kFound;
   }
-  const auto leaders = std::ranges::count_if(reports, [](const MemberReport& report) {
-    return report.mode == "leader" || report.mode == "standalone";
-  });
+  const auto leaders = std::ranges::count_if(reports, &MemberReport::leads);
   const bool all_answer = std::ranges::all_of(reports, &MemberReport::answers);
   const std::string unknown = why_members_unknown(reports);
   if (unknown.empty()) return all_answer && leaders == 1 ? kDone : kFound;
   context.warn(prefix + "only the given servers are shown, because " + unknown);
   // The leader, or a member that is down, may be among those that were not asked.
   const auto is_well = [](const MemberReport& report) {
-    return report.has_leader() && std::ranges::all_of(report.peers, &PeerReport::is_linked);
+    return report.has_leader() && std::ranges::all_of(report.peers(), is_linked);
   };
   if (all_answer && leaders <= 1 && std::ranges::all_of(reports, is_well)) return kDone;
   for (const MemberReport& report : reports) {
-    for (const PeerReport& peer : report.peers) {
-      if (!peer.is_linked) context.warn(prefix + report.address + ": " + peer.line);
+    for (const status::Peer& peer : report.peers()) {
+      if (!is_linked(peer)) context.warn(prefix + report.address + ": " + text_of(peer));
     }
   }
   return kFound;
@@ -276,9 +266,8 @@ using Inquiry = std::function<tl::expected<std::string, std::string>(const std::
 
 // Why this is no answer to the word; empty: it is one. Servers close the connection at a word that
 // they do not know, and at all words where they speak TLS. To `hash` a new one has no answer yet.
-std::string why_refused(const std::string& word, const std::string& answer, const Inquiry& ask) {
-  if (is_whitelist_refusal(answer)) return why_not_executed(answer);
-  if (!answer.empty()) return "";
+std::string why_no_answer(const std::string& word, const std::string& answer, const Inquiry& ask) {
+  if (!answer.empty()) return why_refused(word, access_in(answer));
   const auto known = ask("srvr");  // which all know
   if (!known || known->empty()) return client::why_unanswered({});
   return word == "hash" ? "" : word + " is not a command that the server knows";
@@ -300,7 +289,7 @@ Result<int> run_four(Context& context, const FourOptions& options) {
       all = false;
       continue;
     }
-    if (const std::string why = why_refused(options.word, *answer, ask); !why.empty()) {
+    if (const std::string why = why_no_answer(options.word, *answer, ask); !why.empty()) {
       context.warn(server.text() + ": " + why);
       refused = true;
       continue;

@@ -1,8 +1,7 @@
 #include "tools/ctl/members/held_locks.h"
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/connections.h"
 
 namespace topod::ctl {
 
@@ -14,13 +13,11 @@ std::map<int64_t, std::string> sessions_on(const Context& context, const std::se
                                            const std::vector<MemberReport>& reports) {
   std::map<int64_t, std::string> sessions;
   for (const MemberReport& report : reports) {
-    const auto address = client::parse_addresses(report.endpoint());
-    if (!report.id || !ids.contains(*report.id) || !report.answers() || !address) continue;
-    const auto text = client::four_letter_word(address->front(), "cons",
-                                               std::chrono::milliseconds(servers.asking.timeout_ms),
-                                               servers.asking.tls);
-    if (const std::string why = why_withheld(text.value_or("")); !why.empty()) {
-      context.warn("the locks of Vitess were not checked on " + name_of(report) + ": " + why);
+    if (!report.id || !ids.contains(*report.id) || !report.answers()) continue;
+    const auto text = ask_listing(report, "cons", servers.asking);
+    if (!text && text.error().code == ExitCode::kForbidden) {
+      context.warn("the locks of Vitess were not checked on " + name_of(report) + ": " +
+                   text.error().what);
     }
     for (const Connection& one : connections_in(text.value_or(""))) {
       if (const auto session = parse_number(one.session)) sessions[*session] = one.peer;

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <thread>
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/change.h"
 
@@ -19,7 +18,8 @@ constexpr auto kAskMembersAgainAfter = std::chrono::milliseconds(200);
 constexpr auto kAskZxidAgainAfter = std::chrono::milliseconds(50);
 
 bool is_standalone(const std::vector<MemberReport>& reports) {
-  return std::ranges::any_of(reports, [](const auto& one) { return one.mode == "standalone"; });
+  return std::ranges::any_of(reports,
+                             [](const auto& one) { return one.mode() == status::STANDALONE; });
 }
 
 std::string why_no_members(const std::vector<MemberReport>& reports) {
@@ -27,26 +27,24 @@ std::string why_no_members(const std::vector<MemberReport>& reports) {
   if (serving == reports.end()) return "no member that responds has a leader";
   if (!serving->query_error.empty()) return name_of(*serving) + ": " + serving->query_error;
   return "the servers do not list their members: " +
-         (serving->withheld.empty() ? "add conf and mntr to 4lw.commands.whitelist"
-                                    : serving->withheld);
+         (serving->withheld().empty() ? "add conf and mntr to 4lw.commands.whitelist"
+                                      : serving->withheld());
 }
 
 // Waits until the member has applied `committed`, which was committed before `since`, or lags.
 void watch_catch_up(MemberReport& member, Zxid committed,
                     std::chrono::steady_clock::time_point since, const Asking& asking) {
   using std::chrono::milliseconds;
-  const auto address = client::parse_addresses(member.endpoint());
-  while (address && member.zxid < committed && !member.lags()) {
+  while (member.zxid() < committed && !member.lags()) {
     const int64_t age_ms = (std::chrono::steady_clock::now() - since) / milliseconds(1);
-    const auto text = client::four_letter_word(address->front(), "srvr",
-                                               milliseconds(asking.timeout_ms), asking.tls);
-    MemberReport latest;
-    if (!text || !read_srvr(*text, latest)) {
-      member.unreachable = text ? "it has just stopped serving" : text.error();
-      member.is_waiting = latest.is_waiting;
+    const MemberReport latest = ask_again(member, asking, UpTo::kState);
+    if (!latest.answers()) {
+      member.unreachable =
+          latest.runs ? "it has just stopped serving" : latest.address + ": " + latest.unreachable;
+      if (latest.is_waiting()) member.status.set_mode(status::NOT_SERVING);
       return;
     }
-    if (latest.zxid >= committed) return;
+    if (latest.zxid() >= committed) return;
     member.lag_ms = std::max(member.lag_ms, age_ms);
     std::this_thread::sleep_for(kAskZxidAgainAfter);
   }
@@ -59,25 +57,25 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
   const auto since = std::chrono::steady_clock::now();
   for (MemberReport& member : reports) {
     if (!member.id) continue;
-    const std::string id = std::to_string(*member.id);
-    const std::string ensemble = member.text("ensemble_id");
     Zxid committed;
     for (const MemberReport& other : reports) {
       if (!other.has_leader()) continue;
       // Apache ZooKeeper has no ensemble id, and its new leader shows a zxid that no entry has.
-      if (!ensemble.empty() && other.text("ensemble_id") == ensemble) {
-        committed = std::max(committed, other.zxid.value_or(Zxid()));
+      if (member.ensemble_id() != 0 && other.ensemble_id() == member.ensemble_id()) {
+        committed = std::max(committed, other.zxid());
       }
-      if (other.mode != "leader") continue;
-      member.lag_transactions = other.number("learner_lag_" + id);
-      // A frozen member is reported as unavailable, not as lagging.
-      if (!member.is_timed_out) member.lag_ms = other.number("learner_behind_ms_" + id).value_or(0);
+      if (const auto* learner = other.learner(member.id)) {
+        member.lag_transactions = learner->lag_transactions();
+        // A frozen member is reported as unavailable, not as lagging.
+        if (!member.is_timed_out()) member.lag_ms = learner->lag_ms();
+      }
     }
+    const status::MemberStatus& own = member.status;
     const bool is_blocked =
-        member.stalled_wal_ms || member.is_wal_full || member.rejected_snapshot_bytes;
-    if (member.is_waiting && member.lags() && !is_blocked)
+        own.has_stalled_wal_ms() || own.is_wal_full() || own.has_rejected_snapshot_bytes();
+    if (member.is_waiting() && member.lags() && !is_blocked)
       member.unreachable = "it is still synchronizing with the leader";
-    if (member.has_leader() && member.mode != "standalone") {
+    if (member.has_leader() && member.mode() != status::STANDALONE) {
       watch_catch_up(member, committed, since, asking);
     }
   }
@@ -102,10 +100,10 @@ std::vector<MemberReport> fresh_reports(const Servers& servers) {
 }  // namespace
 
 std::string why_not_rejoined(const std::vector<MemberReport>& reports) {
-  const std::vector<ConfiguredMember> members = members_in(reports);
+  const MemberEntries members = members_in(reports);
   if (members.empty()) return is_standalone(reports) ? "" : why_no_members(reports);
   std::vector<std::string> reasons;
-  for (const ConfiguredMember& member : members) {
+  for (const status::Member& member : members) {
     std::string why = why_unavailable(reports, member);
     if (!why.empty()) reasons.push_back(std::move(why));
   }
@@ -114,12 +112,13 @@ std::string why_not_rejoined(const std::vector<MemberReport>& reports) {
 
 std::string why_not_stop(const std::vector<MemberReport>& reports,
                          const std::set<uint32_t>& stopped, QuorumCheck::Unknown unknown) {
-  const std::vector<ConfiguredMember> members = members_in(reports);
+  const MemberEntries members = members_in(reports);
   if (members.empty()) {
     return is_standalone(reports) ? "a standalone server has no other member to take over"
                                   : why_no_members(reports);
   }
-  if (std::ranges::any_of(reports, changes_members)) return "a membership change is in progress";
+  if (std::ranges::any_of(reports, &MemberReport::changes_members))
+    return "a membership change is in progress";
   return QuorumCheck(quorum_of(members), reports, unknown).why_not(stopped);
 }
 

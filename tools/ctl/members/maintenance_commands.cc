@@ -73,18 +73,18 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
                    reports.front().address + ": " + reports.front().unreachable);
   }
   const std::set<uint32_t> ids = servers_to_stop(options, servers, reports);
-  const std::vector<ConfiguredMember> members = members_in(reports);
+  const MemberEntries members = members_in(reports);
   for (const uint32_t id : ids) {
-    const bool is_member = std::ranges::count(members, id, &ConfiguredMember::id) > 0;
+    const bool is_member = std::ranges::count(members, id, &status::Member::id) > 0;
     if (is_member || members.empty() || options.servers.empty()) continue;
     return failure(ExitCode::kNotFound,
                    fmt::format("server {} is not a member: see `topoctl member list`", id));
   }
   for (const MemberReport& report : reports) {
     if (!report.id || !ids.contains(*report.id)) continue;
-    const bool may_ask_here = report.restart_error.empty() && report.is_local;
+    const bool may_ask_here = report.config().restart_error().empty() && report.is_local;
     const std::string error =
-        may_ask_here ? servers.asking.local->address_error() : report.restart_error;
+        may_ask_here ? servers.asking.local->address_error() : report.config().restart_error();
     if (!error.empty()) context.warn(name_of(report) + " would not start again: " + error);
   }
   const std::string why = why_not(reports);
@@ -191,10 +191,10 @@ Result<std::vector<MemberReport>> lagging_members(Context& context) {
   servers.asking.timeout_ms = std::min(servers.asking.timeout_ms, kAskLagTimeoutMs);
   auto reports = poll_members(servers, 0, [](const auto&) { return true; });
   // The link on which a member lags can also delay its answer beyond that short timeout.
-  const auto leader = std::ranges::find(reports, "leader", &MemberReport::mode);
+  const auto leader = std::ranges::find(reports, status::LEADER, &MemberReport::mode);
   for (MemberReport& member : reports) {
-    if (leader == reports.end() || !member.id || !member.is_timed_out) continue;
-    member.lag_ms = leader->number(fmt::format("learner_behind_ms_{}", *member.id)).value_or(0);
+    if (leader == reports.end() || !member.is_timed_out()) continue;
+    if (const auto* learner = leader->learner(member.id)) member.lag_ms = learner->lag_ms();
   }
   std::erase_if(reports, [](const MemberReport& one) { return !one.lags(); });
   return reports;

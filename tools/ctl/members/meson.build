@@ -1,7 +1,6 @@
 ctl_sources += files(
   'agreed_members.cc',
   'change.cc',
-  'connections.cc',
   'held_locks.cc',
   'maintenance.cc',
   'newcomers.cc',

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
 
@@ -21,28 +22,24 @@ std::optional<ServerId> number_alone(std::string_view word) {
   return id ? std::optional(ServerId(*id)) : std::nullopt;
 }
 
-// ZooKeeper serves no guests, and neither do topods before they have agreed on their members.
-bool serves_guests(const MemberReport& report) {
-  return report.has_agreed() && report.version.find("topod") != std::string::npos;
-}
-
 // Whom the members have turned away lately: it may be the one that is waited for.
 std::string refusals_in(const std::vector<MemberReport>& reports) {
   std::string text;
   for (const MemberReport& report : reports) {
-    if (!report.last_refused.empty()) text += ". " + name_of(report) + ": " + report.last_refused;
+    const std::string& refusal = report.status.last_refusal();
+    if (!refusal.empty()) text += ". " + name_of(report) + ": Last refused: " + refusal;
   }
   return text;
 }
 
-// "cell.4=zone1"; empty if the newcomer's file names no cell, or the leader is too old to tell.
-std::string cell_word(ServerId id, const std::vector<MemberReport>& reports) {
-  const std::string number = std::to_string(id.value());
+// Returns an empty entry unless a leader serves this server as a guest.
+status::Member guest_of(ServerId id, const std::vector<MemberReport>& reports) {
   for (const MemberReport& report : reports) {
-    const auto told = report.conf.find("guestCell." + number);
-    if (told != report.conf.end()) return "cell." + number + "=" + told->second;
+    for (const status::Member& guest : report.config().guests()) {
+      if (guest.id() == id.value()) return guest;
+    }
   }
-  return "";
+  return {};
 }
 
 bool is_member(const state::Configuration& present, ServerId id) {
@@ -55,18 +52,13 @@ bool is_member(const state::Configuration& present, ServerId id) {
 std::string with_line(const std::string& word, const std::vector<MemberReport>& reports) {
   const auto id = number_alone(word);
   if (!id) return word;
-  const std::string number = std::to_string(id->value());
-  for (const MemberReport& report : reports) {
-    const auto told = report.conf.find("guest." + number);
-    if (told == report.conf.end()) continue;
-    auto member = state::parse_member(*id, told->second);
-    if (!member) continue;
-    // Its own file must not let it vote by itself, and calls it an observer.
-    member->role = state::MemberRole::kParticipant;
-    const std::string line = state::lines_of({*member});
-    return number + line.substr(line.find('='), line.find('\n') - line.find('='));
-  }
-  return word;
+  auto member = state::parse_member(*id, guest_of(*id, reports).entry());
+  if (!member) return word;
+  // Its own file must not let it vote by itself, and calls it an observer.
+  member->role = state::MemberRole::kParticipant;
+  const std::string line = state::lines_of({*member});
+  return std::to_string(id->value()) +
+         line.substr(line.find('='), line.find('\n') - line.find('='));
 }
 
 Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
@@ -84,14 +76,16 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
     const auto reports = ask_members(*servers, {context.timeout_ms(), znodes.tls()});
     for (auto word = words.begin(); word != words.end(); ++word) {
       if (!is_unknown(*word)) continue;
-      const std::string cell = cell_word(*number_alone(*word), reports);
+      const status::Member guest = guest_of(*number_alone(*word), reports);
       *word = with_line(*word, reports);
       // A cell on the command line comes later, and so replaces this one.
-      if (!cell.empty() && !is_unknown(*word)) word = words.insert(word + 1, cell);
+      if (guest.cell().empty() || is_unknown(*word)) continue;
+      word = words.insert(word + 1, "cell." + std::to_string(guest.id()) + "=" + guest.cell());
     }
     const auto missing = std::find_if(words.begin(), words.end(), is_unknown);
     // Once the wait has begun, an election or a restart of the asked member does not end it.
-    if (missing == words.end() || (!is_waiting && std::ranges::none_of(reports, serves_guests)))
+    if (missing == words.end() ||
+        (!is_waiting && std::ranges::none_of(reports, &MemberReport::serves_guests)))
       break;
     // A server that another client has added is no longer reported as a guest.
     if (const auto latest = read_members(znodes); latest && latest->version != present.version) {

@@ -1,11 +1,9 @@
 #include "tools/ctl/members/owners.h"
 
 #include <algorithm>
-#include <chrono>
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/connections.h"
 
 namespace topod::ctl {
 
@@ -36,11 +34,7 @@ void Owners::read_cons(std::string_view text, const std::string& server) {
 // "lease=0x1f ttlMs=30000 leftMs=-1 idleMs=2500 abandoned=0 client=10.0.0.1:53164"
 void Owners::read_lcks(std::string_view text, const std::string& server) {
   for (const std::string& line : split<std::string>(text, '\n')) {
-    std::map<std::string, std::string> fields;
-    for (const std::string& field : split<std::string>(line, ' ')) {
-      const size_t equals = field.find('=');
-      if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
-    }
+    auto fields = fields_in(line, ' ');
     const auto id = parse_number(fields["lease"]);
     if (!id) continue;
     Owner& owner = by_session[*id];
@@ -90,18 +84,15 @@ Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking
   owners.is_complete = std::ranges::any_of(members, &MemberReport::answers) &&
                        std::ranges::none_of(members, &MemberReport::is_unknown);
   for (const MemberReport& member : members) {
-    const auto address = client::parse_addresses(member.endpoint());
-    if (!member.answers() || !address) continue;
-    const auto ask = [&](const char* word) {
-      const std::chrono::milliseconds timeout(asking.timeout_ms);
-      auto text =
-          client::four_letter_word(address->front(), word, timeout, asking.tls).value_or("");
-      owners.is_complete &= !text.empty() && !is_whitelist_refusal(text);
-      return text;
+    if (!member.answers()) continue;
+    const auto ask = [&](const char* command) {
+      const auto text = ask_listing(member, command, asking);
+      owners.is_complete &= text.has_value();
+      return text.value_or("");
     };
     if (with_sessions) owners.read_cons(ask("cons"), member.address);
-    if (member.lists_etcd_clients()) owners.read_lcks(ask("lcks"), member.address);
-    owners.is_complete &= member.lists_etcd_clients();
+    if (member.has(status::ETCD_LISTINGS)) owners.read_lcks(ask("lcks"), member.address);
+    owners.is_complete &= member.has(status::ETCD_LISTINGS);
   }
   return owners;
 }

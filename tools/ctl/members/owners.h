@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
 

@@ -24,8 +24,8 @@ const MemberReport* report_of_member(const std::vector<MemberReport>& reports, u
 // The link to a frozen member stays open until syncLimit, so only its silence shows the fault.
 std::string why_silent(const std::vector<MemberReport>& reports, uint32_t id) {
   for (const MemberReport& report : reports) {
-    const auto peer = std::ranges::find(report.peers, int64_t{id}, &PeerReport::id);
-    if (report.id && peer != report.peers.end() && peer->is_silent) {
+    const status::Peer* peer = report.peer(id);
+    if (report.id && peer != nullptr && peer->is_silent()) {
       return fmt::format("server {} does not answer server {}", id, *report.id);
     }
   }
@@ -38,19 +38,20 @@ std::string why_unhealthy(const std::vector<MemberReport>& reports, uint32_t id,
   const bool is_unknown = report == nullptr || (report->is_unknown() && !report->lags());
   if (is_unknown && trusts_unknown) return why_silent(reports, id);
   // A server that is about to become a voter need not vote yet.
-  ConfiguredMember member;
-  member.id = id;
-  member.is_observer = !quorum_of(members_in(reports)).is_voter(ServerId(id));
+  status::Member member;
+  member.set_id(id);
+  member.set_is_observer(!quorum_of(members_in(reports)).is_voter(ServerId(id)));
   if (std::string why = why_unavailable(reports, member); report == nullptr || !why.empty())
     return why;
   if (report->has_lost_files()) return fmt::format("server {} has lost files of its data", id);
   if (has_full_disk(reports, *report))
     return fmt::format("the disk of server {} is nearly full", id);
-  if (report->number("data_files_unusable") > 0) {
-    return fmt::format("server {} cannot use its files ({})", id, report->restart_error);
+  if (report->metrics().data_files_unusable()) {
+    return fmt::format("server {} cannot use its files ({})", id, report->config().restart_error());
   }
-  if (report->unmeasured_disk.empty() || trusts_unknown) return "";
-  return fmt::format("server {} cannot measure its {} disk", id, report->unmeasured_disk);
+  if (report->metrics().unmeasured_disk().empty() || trusts_unknown) return "";
+  return fmt::format("server {} cannot measure its {} disk", id,
+                     report->metrics().unmeasured_disk());
 }
 
 // Returns whether the quorum survives without `lost` and any `count` of the parts.
@@ -77,9 +78,9 @@ QuorumCheck::QuorumCheck(zab::Quorum quorum, const std::vector<MemberReport>& re
   // A link is broken if either end says so. Apache ZooKeeper reports no links.
   for (const MemberReport& report : reports) {
     if (!report.id || !remains(*report.id, {})) continue;
-    for (const PeerReport& peer : report.peers) {
-      const auto other = static_cast<uint32_t>(peer.id);
-      if ((!peer.is_linked || peer.is_silent) && remains(other, {})) {
+    for (const status::Peer& peer : report.peers()) {
+      const uint32_t other = peer.id();
+      if ((!is_linked(peer) || peer.is_silent()) && remains(other, {})) {
         unlinked_.insert(std::minmax(*report.id, other));
       }
     }
@@ -159,39 +160,40 @@ zab::Quorum voters_of(const state::Configuration& configuration) {
 // The hooks in conf/kubernetes look for the word "behind".
 std::string lag_text(const MemberReport& report) {
   return fmt::format("server {} is {}at least {:.1f} s behind {}", report.id.value_or(0),
-                     report.is_waiting ? "still synchronizing, and " : "",
+                     report.is_waiting() ? "still synchronizing, and " : "",
                      static_cast<double>(report.lag_ms) / 1000,
-                     report.mode == "leader" ? "its followers" : "the leader");
+                     report.leads() ? "its followers" : "the leader");
 }
 
 std::string why_unavailable(const std::vector<MemberReport>& reports,
-                            const ConfiguredMember& member) {
-  const std::string name = fmt::format("server {}", member.id);
-  const MemberReport* const report = report_of_member(reports, member.id);
+                            const status::Member& member) {
+  const std::string name = fmt::format("server {}", member.id());
+  const MemberReport* const report = report_of_member(reports, member.id());
   if (report == nullptr) return name + " is unavailable";
-  if (report->stalled_wal_ms) {
+  if (report->status.has_stalled_wal_ms()) {
     return fmt::format("{} has been unable to fsync its WAL for {} ms", name,
-                       *report->stalled_wal_ms);
+                       report->status.stalled_wal_ms());
   }
   if (report->lags()) return lag_text(*report);
   if (!report->answers()) return name + " is unavailable (" + report->unreachable + ")";
   if (!report->has_leader()) return name + " has no leader";
-  if (!member.is_observer && report->number("votes") == 0) return name + " does not vote yet";
+  if (!member.is_observer() && report->lacks_vote()) return name + " does not vote yet";
   return "";
 }
 
-std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports) {
-  std::vector<ConfiguredMember> members;
+MemberEntries members_in(const std::vector<MemberReport>& reports) {
+  MemberEntries members;
   for (const MemberReport& report : reports) {
-    if (!report.has_leader() || report.configured.empty()) continue;
-    if (members.empty() || report.mode == "leader") members = report.configured;
+    if (!report.has_leader() || report.members().empty()) continue;
+    if (members.empty() || report.leads()) members = report.members();
   }
   return members;
 }
 
 bool has_full_disk(const std::vector<MemberReport>& reports, const MemberReport& report) {
-  return is_short_of_space(report) ||
-         (report.refuses_writes() && std::ranges::none_of(reports, is_short_of_space));
+  return report.is_short_of_space() ||
+         (report.metrics().writes_refused() &&
+          std::ranges::none_of(reports, &MemberReport::is_short_of_space));
 }
 
 }  // namespace topod::ctl

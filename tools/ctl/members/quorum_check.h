@@ -66,14 +66,14 @@ class QuorumCheck {
 [[nodiscard]] zab::Quorum voters_of(const state::Configuration& configuration);
 
 // Returns the members as the leader lists them, or else as any server with a leader does.
-[[nodiscard]] std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports);
+[[nodiscard]] MemberEntries members_in(const std::vector<MemberReport>& reports);
 
 // Returns a sentence such as "server 3 is at least 4.2 s behind the leader".
 [[nodiscard]] std::string lag_text(const MemberReport& report);
 
 // Returns why this member does not serve, vote or keep up, or an empty text.
 [[nodiscard]] std::string why_unavailable(const std::vector<MemberReport>& reports,
-                                          const ConfiguredMember& member);
+                                          const status::Member& member);
 
 // Returns whether this member's own disk is full. Where too many disks are full, members with free
 // space refuse writes too.

@@ -10,7 +10,7 @@
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/members/quorum_check.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
 
@@ -63,7 +63,7 @@ void look_at_servers(Context& context, Znodes& znodes, Balancing& balancing) {
   if (!servers) return;
   for (const MemberReport& report : ask_members(*servers, {context.timeout_ms(), znodes.tls()})) {
     if (!report.id) continue;
-    if (report.mode == "leader") balancing.leader = ServerId(*report.id);
+    if (report.mode() == status::LEADER) balancing.leader = ServerId(*report.id);
     if (!report.answers() && !report.is_unknown()) balancing.down.emplace(*report.id);
   }
 }

@@ -9,9 +9,8 @@
 
 #include "server/state/etcd/names.h"
 #include "tools/client/blocking_connection.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl {
 
@@ -100,23 +99,19 @@ Result<Json> call_any_gateway(const Znodes& znodes, int64_t timeout_ms, std::str
 // not answer mntr gets the benefit of the doubt.
 Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& server,
                                      const char* advice_without_quorum) {
-  const auto ask = [&](std::string_view word) {
-    return client::four_letter_word(server.address, word,
-                                    std::chrono::milliseconds(context.timeout_ms()), server.tls);
-  };
-  const auto status = ask("srvr");
-  if (!status) return failure(ExitCode::kUnreachable, status.error());
-  if (srvr_lacks_quorum(*status)) {
+  const Asking asking{context.timeout_ms(), server.tls};
+  MemberReport report = ask_member(server.address, asking, UpTo::kMetrics);
+  if (report.error)
+    return failure(ExitCode::kUnreachable, report.address + ": " + report.unreachable);
+  if (report.lacks_quorum()) {
     return failure(ExitCode::kUnreachable,
-                   server.address.text() + " has no quorum (" + advice_without_quorum + ")");
+                   report.address + " has no quorum (" + advice_without_quorum + ")");
   }
-  MemberReport report;
-  if (!read_mntr(ask("mntr").value_or(""), report)) return {};
-  // Only an operator finds the identity of a deployment's ensemble in mntr.
-  if (!report.text("version").empty() && report.text("ensemble_id").empty()) {
-    const std::string conf = ask("conf").value_or("");
-    if (is_whitelist_refusal(conf)) return {};
-    read_conf(conf, report);
+  if (!report.status.has_metrics()) return {};
+  // Only an operator finds the identity of a deployment's ensemble among the metrics.
+  if (report.status.has_version() && report.ensemble_id() == 0) {
+    report = ask_member(server.address, asking);
+    if (!report.status.has_config()) return {};
   }
   const ClusterIdentity expected = context.expected_identity();
   const ClusterIdentity found = report.cluster();

@@ -1,6 +1,9 @@
 ctl_sources += files(
+  'connections.cc',
+  'discovery.cc',
+  'fetch.cc',
   'gateway.cc',
   'member.cc',
   'no_session.cc',
-  'presented.cc',
+  'text_status.cc',
 )

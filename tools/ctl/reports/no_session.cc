@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
 
@@ -12,17 +12,17 @@ Failure no_session(const client::Error& error, const client::Options& options) {
   if (error.failure != client::Failure::kNotSent || !servers) return error;
   const int64_t patience_ms = std::min<int64_t>(options.call_timeout_ms, kPatienceMs);
   for (const MemberReport& report : ask_members(*servers, {patience_ms, options.tls.get()})) {
-    if (report.is_wal_full) {
+    if (report.status.is_wal_full()) {
       return {ExitCode::kUnreachable,
               "no server is available: " + report.address +
                   " cannot serve because its disk is full. Free disk space there"};
     }
-    if (report.is_waiting) {
+    if (report.is_waiting()) {
       return {ExitCode::kUnreachable, "no server is available: " + report.address +
                                           " is running but has no leader, possibly because quorum "
                                           "is lost. Run `topoctl doctor`"};
     }
-    if (report.number("sessions_refused").value_or(0) != 0) {
+    if (report.metrics().sessions_refused()) {
       return {ExitCode::kUnreachable, "no server is available: " + report.address +
                                           " refuses new sessions because its disk, or the disks of "
                                           "too many members, are full. Free disk space there"};

@@ -1,13 +1,12 @@
 // The servers that a command is to ask by four-letter words, and how.
 #pragma once
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
 
@@ -26,11 +25,6 @@ struct Servers {
       std::move(*addresses),
       tls,
       {context.timeout_ms(), tls.get(), context.local_server(), context.expected_identity()}};
-}
-
-[[nodiscard]] inline bool nobody_runs(const std::vector<MemberReport>& reports) {
-  return std::none_of(reports.begin(), reports.end(),
-                      [](const auto& report) { return report.runs; });
 }
 
 }  // namespace topod::ctl

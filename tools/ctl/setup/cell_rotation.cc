@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "tools/ctl/reports/presented.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/enforcement.h"
 #include "tools/ctl/setup/revocations.h"
@@ -19,10 +18,10 @@ namespace {
 Result<std::vector<MemberReport>> members_with_ca(Cluster& cluster, const std::string& ca) {
   const Servers servers = TRY(find_servers(cluster.context));
   std::vector<MemberReport> reports = ask_members(servers.addresses, servers.asking);
-  std::erase_if(reports, [](const MemberReport& one) { return one.mntr.empty(); });
+  std::erase_if(reports, [](const MemberReport& one) { return !one.status.has_metrics(); });
   if (reports.empty()) return failure(ExitCode::kUnreachable, cluster.name + " does not answer");
   for (const MemberReport& report : reports) {
-    if (report.text("tls_ca") == ca) continue;
+    if (report.ca() == ca) continue;
     return failure(ExitCode::kConflict, cluster.name + " does not have the new CA");
   }
   return reports;
@@ -35,11 +34,13 @@ Result<join::ClientList> clients_of(Context& context) {
 }  // namespace
 
 void Retirement::add_connections(const MemberReport& report, const std::string& ensemble) {
-  connections += report.number("tls_old_ca_connections").value_or(0);
+  connections += report.metrics().tls_old_ca_connections();
   const std::string member =
       fmt::format("server {}{}", report.id.value_or(0), ensemble.empty() ? "" : " of " + ensemble);
-  for (const tls::Presented& one : presented_at(report)) {
-    if (one.has_old_ca) connected.push_back({one.client, one.address, member, one.connections});
+  for (const status::Metrics::Presented& one : report.metrics().presented()) {
+    if (!one.has_old_ca()) continue;
+    connected.push_back(
+        {one.client(), one.address(), member, static_cast<size_t>(one.connections())});
   }
 }
 

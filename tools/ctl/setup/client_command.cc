@@ -486,10 +486,9 @@ Result<int> run_client_remotely(Context& context, const ClientOptions& options) 
   const auto list = TRY(read_clients(znodes));
   const MemberReport server = TRY(report_with_ca(context, znodes));
   if (options.revokes) {
-    return run_revoke(context, znodes, options, server.number("wall_clock").value_or(wall_ms()),
-                      true);
+    return run_revoke(context, znodes, options, server.metrics().wall_clock(), true);
   }
-  list_clients(context, list, server.text("tls_ca"), nullptr);
+  list_clients(context, list, server.ca(), nullptr);
   return kDone;
 }
 

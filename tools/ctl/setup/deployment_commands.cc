@@ -46,7 +46,7 @@ void declare_adopt(CLI::App& app, AdoptOptions& options) {
 Result<void> all_must_be_upgraded(Context& context) {
   const Servers servers = TRY(find_servers(context));
   for (const MemberReport& report : ask_members(servers.addresses, servers.asking)) {
-    if (!report.text("ensemble_id").empty()) continue;
+    if (report.ensemble_id() != 0) continue;
     return failure(
         ExitCode::kConflict,
         "nothing was changed: " + name_of(report) +
@@ -108,8 +108,8 @@ Result<bool> adopt_cell(Context& context, const RunningServer& server, const std
                        ? "its servers have not opted in: " + how_to_register(deployment, cell)
                        : "its servers belong to " + found.full_name());
   }
-  if (has_built_in_ca(server.settings()) && TRY(report_with_ca(context, znodes)).text("tls_ca") !=
-                                                TRY(authority_of(server.settings())).name()) {
+  if (has_built_in_ca(server.settings()) &&
+      TRY(report_with_ca(context, znodes)).ca() != TRY(authority_of(server.settings())).name()) {
     return failure(
         ExitCode::kConflict,
         "its servers have another CA: give them this one with topoctl rekey --authority");

@@ -4,34 +4,32 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <future>
 #include <utility>
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/cli/client_addresses.h"
-#include "tools/ctl/reports/presented.h"
+#include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl {
 
 namespace {
 
-using WordAnswer = tl::expected<std::string, client::ConnectionError>;
+using client::ConnectionError;
 
-WordAnswer ask_mntr(const client::Options& options) {
+MemberReport ask_first(const client::Options& options) {
   const auto addresses = client::parse_addresses(options.servers);
-  if (!addresses || addresses->empty()) {
-    return tl::unexpected(client::ConnectionError{.why = "its client address is unknown"});
+  if (addresses && !addresses->empty()) {
+    return ask_member(addresses->front(), {options.call_timeout_ms, options.tls.get()},
+                      UpTo::kMetrics);
   }
-  return client::four_letter_command(addresses->front(), "mntr",
-                                     std::chrono::milliseconds(options.call_timeout_ms),
-                                     options.tls.get());
+  MemberReport report;
+  report.error = {ConnectionError::kConnect, "its client address is unknown"};
+  return report;
 }
 
-bool is_refused_as_revoked(const WordAnswer& answer) {
-  return !answer && answer.error().kind == client::ConnectionError::kCertificate &&
-         answer.error().why.find("revoked") != std::string::npos;
+bool is_refused_as_revoked(const MemberReport& report) {
+  return report.is_refused() && report.error->why.contains("revoked");
 }
 
 Result<void> pass_barrier(const client::Options& options) {
@@ -52,20 +50,18 @@ struct Verdict {
 };
 
 Verdict confirm(const client::Options& options) {
-  const WordAnswer mntr = ask_mntr(options);
-  if (is_refused_as_revoked(mntr)) return {};
+  const MemberReport report = ask_first(options);
+  if (is_refused_as_revoked(report)) return {};
   // A connection that the member closes during the answer may be a revoked one of this topoctl.
-  const bool may_be_closed = !mntr && (mntr.error().kind == client::ConnectionError::kUnanswered ||
-                                       mntr.error().kind == client::ConnectionError::kOther);
-  if (!mntr && !may_be_closed) {
-    return {mntr.error().text(), mntr.error().why == std::strerror(ECONNREFUSED)};
+  const bool may_be_closed = report.failed_with(ConnectionError::kUnanswered) ||
+                             report.failed_with(ConnectionError::kOther);
+  if (report.error && !may_be_closed) {
+    return {report.error->text(), report.error->why == std::strerror(ECONNREFUSED)};
   }
   if (const auto passed = pass_barrier(options); !passed) {
-    return {is_refused_as_revoked(ask_mntr(options)) ? "" : passed.error().what};
+    return {is_refused_as_revoked(ask_first(options)) ? "" : passed.error().what};
   }
-  MemberReport report;
-  if (mntr && read_mntr(*mntr, report) && report.mntr.contains("tls_ca") &&
-      !lists_presented(report)) {
+  if (!report.ca().empty() && !report.has(status::PRESENTED_CERTIFICATES)) {
     return {"it runs an older topod, which closes such connections one at a time"};
   }
   return {};
@@ -116,7 +112,7 @@ std::vector<std::string> Enforcement::await(const Context& context) const {
 
 bool Enforcement::is_own_certificate_revoked() const {
   return std::ranges::any_of(
-      members_, [](const Member& one) { return is_refused_as_revoked(ask_mntr(one.options)); });
+      members_, [](const Member& one) { return is_refused_as_revoked(ask_first(one.options)); });
 }
 
 std::vector<std::string> await_enforcement(Context& context, const std::string& ensemble) {

@@ -227,8 +227,8 @@ Result<void> await_vote(const Context& context, const RunningServer& server,
                         std::chrono::seconds patience) {
   const uint32_t number = server.settings().server_id.value();
   const auto why_not = [&](const std::vector<MemberReport>& reports) {
-    const std::vector<ConfiguredMember> members = members_in(reports);
-    const auto self = std::ranges::find(members, number, &ConfiguredMember::id);
+    const MemberEntries members = members_in(reports);
+    const auto self = std::ranges::find(members, number, &status::Member::id);
     return self == members.end() ? "it has no leader" : why_unavailable(reports, *self);
   };
   const Servers servers{

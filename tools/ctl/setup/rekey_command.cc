@@ -14,7 +14,7 @@
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/discovery.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/enforcement.h"

@@ -41,8 +41,8 @@ void declare_restart(CLI::App& app, RestartOptions& options) {
 }
 
 std::string why_not_caught_up(const std::vector<MemberReport>& reports, uint32_t id) {
-  for (const ConfiguredMember& member : members_in(reports)) {
-    if (member.id == id) return why_unavailable(reports, member);
+  for (const status::Member& member : members_in(reports)) {
+    if (member.id() == id) return why_unavailable(reports, member);
   }
   // A standalone server and a guest are in no list of members.
   const bool serves = std::ranges::any_of(reports, [](const MemberReport& one) {
@@ -53,16 +53,17 @@ std::string why_not_caught_up(const std::vector<MemberReport>& reports, uint32_t
 
 std::string why_not_restart(const std::vector<MemberReport>& reports, uint32_t id) {
   for (const MemberReport& one : reports) {
-    if (one.id != id || one.restart_error.empty()) continue;
-    return "it would not start again: " + one.restart_error;
+    if (one.id != id || one.config().restart_error().empty()) continue;
+    return "it would not start again: " + one.config().restart_error();
   }
   return why_not_stop(reports, {id});
 }
 
 // Waiting cannot help if all other members together are no quorum.
 bool is_indispensable(const std::vector<MemberReport>& reports, uint32_t id) {
-  const std::vector<ConfiguredMember> members = members_in(reports);
-  if (members.empty()) return std::ranges::count(reports, "standalone", &MemberReport::mode) > 0;
+  const MemberEntries members = members_in(reports);
+  if (members.empty())
+    return std::ranges::count(reports, status::STANDALONE, &MemberReport::mode) > 0;
   return !QuorumCheck(quorum_of(members)).survives({id});
 }
 

@@ -114,7 +114,7 @@ Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes
   const auto addresses = client::parse_addresses(znodes.addresses());
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
   for (const MemberReport& report : ask_members(*addresses, {context.timeout_ms(), znodes.tls()})) {
-    if (!report.text("tls_ca").empty()) return report;
+    if (!report.ca().empty()) return report;
   }
   return failure(ExitCode::kUsage,
                  "the servers report no built-in CA: they use your own CA, are "

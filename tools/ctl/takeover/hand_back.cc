@@ -11,9 +11,9 @@
 #include "server/state/configuration.h"
 #include "server/state/takeover.h"
 #include "storage/backup.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/consent.h"
+#include "tools/ctl/reports/fetch.h"
 #include "tools/ctl/setup/running_server.h"
 #include "tools/ctl/takeover/barrier.h"
 #include "tools/ctl/takeover/prepare.h"
@@ -168,17 +168,9 @@ class HandBack {
   // copy from being made is found after the stop.
   Result<void> check_running() {
     if (is_observer(prepared_)) return {};
-    const auto ask = [&](std::string_view word) {
-      return client::four_letter_word({socket_of(settings_)}, word, seconds(2)).value_or("");
-    };
-    const std::string counts = ask("mntr");
-    has_etcd_clients_ = counts.find("\nzk_etcd_connections\t") != std::string::npos &&
-                        counts.find("\nzk_etcd_connections\t0\n") == std::string::npos;
-    const std::string status = ask("srvr");
-    const std::string_view line = std::string_view(status).substr(status.find("\nZxid: ") + 1);
-    const Zxid current(
-        parse_number(trimmed(line.substr(0, line.find('\n')).substr(line.find(' ') + 1)))
-            .value_or(0));
+    const MemberReport own = ask_member({socket_of(settings_)}, {2'000});
+    has_etcd_clients_ = own.metrics().etcd_connections() > 0;
+    const Zxid current = own.zxid();
     const auto deadline = Clock::now() + kCheckpointPatience;
     while (true) {
       const auto tree =

@@ -12,8 +12,8 @@
 
 #include "server/config/machine.h"
 #include "server/zab/quorum.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl::takeover {
 
@@ -145,10 +145,7 @@ client::Address own_client_address(const config::Config& settings, bool is_secur
 }
 
 bool serves(const client::Address& address, const client::Tls* tls) {
-  const std::string answer =
-      client::four_letter_word(address, "srvr", std::chrono::seconds(2), tls).value_or("");
-  return answer.find("\nMode: ") != std::string::npos &&
-         answer.find("\nMode: read-only") == std::string::npos;
+  return ask_member(address, {2'000, tls}, UpTo::kState).has_leader();
 }
 
 }  // namespace topod::ctl::takeover

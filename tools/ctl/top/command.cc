@@ -5,7 +5,6 @@
 #include <map>
 #include <thread>
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/moments.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
@@ -90,16 +89,7 @@ class Ensemble {
   }
 
   [[nodiscard]] Result<std::vector<Connection>> connections(const MemberReport& report) const {
-    const auto address = client::parse_addresses(report.endpoint());
-    if (!report.answers() || !address) return failure(ExitCode::kUnreachable, report.unreachable);
-    const auto text = client::four_letter_word(address->front(), "cons",
-                                               std::chrono::milliseconds(timeout_ms_), tls_.get());
-    if (!text) return failure(ExitCode::kUnreachable, text.error());
-    if (is_whitelist_refusal(*text)) {
-      return failure(why_withheld(*text).empty() ? ExitCode::kFailed : ExitCode::kForbidden,
-                     why_not_executed(*text));
-    }
-    return connections_in(*text);
+    return ask_listing(report, "cons", asking()).map(connections_in);
   }
 
   // Who has no look to tell, as it keeps no record or has just started, has no stats before the
@@ -123,7 +113,7 @@ class Ensemble {
           server.withheld = listed.error().what;
         }
         server.why = "refused";
-        if (report.mntr.empty() && !server.withheld.empty()) continue;
+        if (!report.status.has_metrics() && !server.withheld.empty()) continue;
         const Sample& sample = samples_[report.address] = {
             wall_ms(), report, listed.value_or(std::vector<Connection>())};
         const auto last = before.find(report.address);

@@ -1,32 +1,21 @@
 #include "tools/ctl/top/estimate.h"
 
 #include <algorithm>
-#include <cmath>
-#include <cstdlib>
 #include <map>
 
 namespace topod::ctl::top {
 
 namespace {
 
-// Sums of such numbers do not overflow, whatever a server says.
-constexpr double kCountMax = 1e12;
-
-int64_t count_of(double value) { return value > 0 ? std::llround(std::min(value, kCountMax)) : 0; }
-
-// Nothing if the server has started anew, or its counters were reset.
-int64_t growth(const Sample& before, const Sample& now, const std::string& key) {
-  const auto metric = [&key](const Sample& sample) {
-    const auto found = sample.report.mntr.find(key);
-    return found == sample.report.mntr.end() ? 0 : std::strtod(found->second.c_str(), nullptr);
-  };
-  return count_of(metric(now) - metric(before));
+// Returns 0 if the server has started anew, or its counters were reset. The result is bounded, so
+// that no sum overflows.
+int64_t growth(int64_t before, int64_t now) {
+  constexpr int64_t kCountMax = 1'000'000'000'000;
+  return before < 0 || now < before ? 0 : std::min(now - before, kCountMax);
 }
 
-doctor::Durations durations(const Sample& before, const Sample& now, const std::string& name) {
-  const int64_t count = growth(before, now, "cnt_" + name);
-  if (count == 0) return {};
-  return {.count = count, .p99_ms = (growth(before, now, "sum_" + name) + count - 1) / count};
+doctor::Durations mean_of(int64_t count, int64_t sum_ms) {
+  return {.count = count, .p99_ms = count == 0 ? 0 : (sum_ms + count - 1) / count};
 }
 
 std::vector<doctor::ClientUse> clients_between(const Sample& before, const Sample& now) {
@@ -58,19 +47,23 @@ std::vector<doctor::ClientUse> clients_between(const Sample& before, const Sampl
 }  // namespace
 
 doctor::Minute estimate(const Sample& before, const Sample& now) {
-  const auto number = [&](const char* key) { return now.report.number(key).value_or(0); };
+  const status::Metrics& first = before.report.metrics();
+  const status::Metrics& last = now.report.metrics();
   doctor::Minute minute;
   minute.from_ms = before.at_ms;
   minute.to_ms = now.at_ms;
-  minute.role = now.report.is_waiting ? "looking" : now.report.mode;
-  minute.free_bytes = number("data_disk_free_bytes");
-  minute.connections = number("num_alive_connections");
-  minute.watches = number("watch_count");
-  minute.znodes = number("znode_count");
-  minute.requests = growth(before, now, "packets_received");
-  minute.reads = durations(before, now, "readlatency");
-  minute.writes = durations(before, now, "updatelatency");
-  minute.flushes = durations(before, now, "fsynctime");
+  minute.role = now.report.is_waiting() ? "looking" : name_of(now.report.mode());
+  minute.free_bytes = last.data_disk_free_bytes();
+  minute.connections = last.num_alive_connections();
+  minute.watches = last.watch_count();
+  minute.znodes = last.znode_count();
+  minute.requests = growth(first.packets_received(), last.packets_received());
+  minute.reads = mean_of(growth(first.cnt_readlatency(), last.cnt_readlatency()),
+                         growth(first.sum_readlatency(), last.sum_readlatency()));
+  minute.writes = mean_of(growth(first.cnt_updatelatency(), last.cnt_updatelatency()),
+                          growth(first.sum_updatelatency(), last.sum_updatelatency()));
+  minute.flushes = mean_of(growth(first.cnt_fsynctime(), last.cnt_fsynctime()),
+                           growth(first.sum_fsynctime(), last.sum_fsynctime()));
   minute.clients = clients_between(before, now);
   return minute;
 }

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/ctl/doctor/records.h"
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/connections.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::top {

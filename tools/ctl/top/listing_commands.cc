@@ -1,38 +1,16 @@
 // topoctl sessions and topoctl watches: lists that each member has only for its own clients.
 #include <algorithm>
-#include <chrono>
 #include <map>
 
 #include "proto/base/address.h"
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/connections.h"
 #include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 
 namespace {
-
-Result<std::string> listing_of(const MemberReport& member, const std::string& word,
-                               const Asking& asking) {
-  const auto address = client::parse_addresses(member.endpoint());
-  if (!member.answers() || !address) return failure(ExitCode::kUnreachable, member.unreachable);
-  auto text = client::four_letter_word(address->front(), word,
-                                       std::chrono::milliseconds(asking.timeout_ms), asking.tls);
-  if (!text) return failure(ExitCode::kUnreachable, text.error());
-  if (const std::string why = why_withheld(*text); !why.empty()) {
-    return failure(ExitCode::kForbidden, why);
-  }
-  if (is_whitelist_refusal(*text)) {
-    return failure(ExitCode::kFailed, word + " is disabled. Add it to 4lw.commands.whitelist in " +
-                                          "that server's configuration, and reload the server");
-  }
-  if (text->empty() || is_not_serving(*text)) {
-    return failure(ExitCode::kUnreachable, "the server has just stopped serving");
-  }
-  return std::move(*text);
-}
 
 using MemberVisitor = std::function<Result<void>(const MemberReport&, const Asking&)>;
 
@@ -78,11 +56,7 @@ struct ListedLease {
 void read_leases(const std::string& listing, const MemberReport& member,
                  std::map<std::string, ListedLease>& leases) {
   for (const std::string& line : split<std::string>(listing, '\n')) {
-    std::map<std::string, std::string> fields;
-    for (const std::string& field : split<std::string>(line, ' ')) {
-      const size_t equals = field.find('=');
-      if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
-    }
+    auto fields = fields_in(line, ' ');
     if (!fields.contains("lease")) continue;
     ListedLease& lease = leases[fields["lease"]];
     lease.ttl_ms = parse_number(fields["ttlMs"]).value_or(0);
@@ -127,7 +101,7 @@ Result<int> run_sessions(Context& context, const SessionsOptions& options) {
   Json json = Json::array();
   std::map<std::string, ListedLease> leases;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
-    const std::string cons = TRY(listing_of(member, "cons", asking));
+    const std::string cons = TRY(ask_listing(member, "cons", asking));
     std::vector<Connection> connections = connections_in(cons);
     std::ranges::stable_sort(connections, {}, &Connection::established_ms);
     for (const Connection& one : connections) {
@@ -146,8 +120,8 @@ Result<int> run_sessions(Context& context, const SessionsOptions& options) {
                       {"last", one.last_op}});
     }
     // Only a member that knows the command counts the leases.
-    if (member.number("etcd_leases") > 0) {
-      read_leases(TRY(listing_of(member, "leas", asking)), member, leases);
+    if (member.metrics().etcd_leases() > 0) {
+      read_leases(TRY(ask_listing(member, "leas", asking)), member, leases);
     }
     return {};
   };
@@ -210,9 +184,9 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
   TRY(context.route());
   std::vector<ListedWatch> watches;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
-    const std::string wchc = TRY(listing_of(member, "wchc", asking));
+    const std::string wchc = TRY(ask_listing(member, "wchc", asking));
     std::map<std::string, std::string> clients;
-    for (const Connection& one : connections_in(listing_of(member, "cons", asking).value_or(""))) {
+    for (const Connection& one : connections_in(ask_listing(member, "cons", asking).value_or(""))) {
       clients[one.session] = one.peer;
     }
     for_each_watch(wchc, options.path, [&](const std::string& session, const std::string& path) {
@@ -221,11 +195,11 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
       }
     });
     if (!options.session.empty()) return {};
-    if (!member.lists_etcd_clients()) {
+    if (!member.has(status::ETCD_LISTINGS)) {
       context.out().note(name_of(member) + " cannot list etcd watches: that needs topod 0.3.0");
       return {};
     }
-    const std::string wche = TRY(listing_of(member, "wche", asking));
+    const std::string wche = TRY(ask_listing(member, "wche", asking));
     for_each_watch(wche, options.path, [&](const std::string& peer, const std::string& key) {
       watches.push_back({key, "etcd", peer, member.address});
     });

@@ -5,9 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/sources.h"
 
 namespace topod::ctl::ui {
@@ -28,13 +27,11 @@ void update_host_names(MemberPoller::Round& round) {
   constexpr std::string_view kKey = "host.name=";
   for (const MemberReport& report : round.reports) {
     if (!report.answers()) round.host_names.erase(report.address);
-    const auto address = client::parse_addresses(report.endpoint());
-    if (!report.answers() || !address || round.host_names.contains(report.address)) continue;
-    const auto text = client::four_letter_word(address->front(), "envi", milliseconds(kAnswerMs),
-                                               round.tls.get());
-    if (!text) continue;
+    if (!report.answers() || round.host_names.contains(report.address)) continue;
+    const auto text = ask_listing(report, "envi", {kAnswerMs, round.tls.get()});
+    if (!text && text.error().code == ExitCode::kUnreachable) continue;
     std::string& name = round.host_names[report.address];
-    for (const std::string& line : split<std::string>(*text, '\n')) {
+    for (const std::string& line : split<std::string>(text.value_or(""), '\n')) {
       if (line.starts_with(kKey)) name = line.substr(kKey.size());
     }
   }

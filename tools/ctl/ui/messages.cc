@@ -13,7 +13,7 @@ namespace {
 
 constexpr int64_t kSecondMs = 1'000;
 
-Json or_null(const std::optional<int64_t>& value) { return value ? Json(*value) : Json(); }
+Json or_null(bool is_known, int64_t value) { return is_known ? Json(value) : Json(); }
 
 Json shard_json(const std::string& name, const Record& record) {
   const Json alias = record.value.value("primary_alias", Json::object());
@@ -39,46 +39,37 @@ Json contender_json(const Contender& one, const Owners& owners) {
           {"path", one.path}};
 }
 
-const ConfiguredMember* configured_in(const std::vector<MemberReport>& reports,
-                                      std::optional<uint32_t> id) {
-  for (const MemberReport& report : reports) {
-    for (const ConfiguredMember& member : report.configured) {
-      if (id && member.id == *id) return &member;
-    }
-  }
-  return nullptr;
-}
-
 // Transactions behind the leader, as the leader counts them.
 Json behind(const std::vector<MemberReport>& reports, const MemberReport& member) {
-  if (member.mode == "leader" || member.mode == "standalone") return 0;
+  if (member.leads()) return 0;
   for (const MemberReport& report : reports) {
-    if (report.mode != "leader" || !member.id) continue;
-    return or_null(report.number("learner_lag_" + std::to_string(*member.id)));
+    if (const auto* learner = report.learner(member.id)) return learner->lag_transactions();
   }
   return Json();
 }
 
 Json member_json(const std::vector<MemberReport>& reports, const MemberReport& report,
                  int64_t now_ms) {
-  const ConfiguredMember* own = configured_in(reports, report.id);
-  const auto uptime_ms = report.number("uptime");
-  return {{"id", report.id ? Json(*report.id) : Json()},
-          {"address", report.address},
-          {"cell", own == nullptr ? "" : own->cell},
-          {"state", "serves"},
-          {"why", ""},
-          // To the second: it is computed anew each time.
-          {"since", uptime_ms ? Json((now_ms - *uptime_ms) / kSecondMs * kSecondMs) : Json()},
-          {"role", report.mode},
-          {"behind", behind(reports, report)},
-          {"sessions", or_null(report.number("global_sessions"))},
-          {"connections", or_null(report.number("num_alive_connections"))},
-          {"watches", or_null(report.number("watch_count"))},
-          {"znodes", or_null(report.number("znode_count"))},
-          {"free", or_null(report.number("data_disk_free_bytes"))},
-          {"total", or_null(report.number("data_disk_total_bytes"))},
-          {"version", report.version}};
+  const status::Member* own = entry_of(reports, report.id);
+  const status::Metrics& metrics = report.metrics();
+  return {
+      {"id", report.id ? Json(*report.id) : Json()},
+      {"address", report.address},
+      {"cell", own == nullptr ? "" : own->cell()},
+      {"state", "serves"},
+      {"why", ""},
+      // To the second: it is computed anew each time.
+      {"since", or_null(metrics.has_uptime(), (now_ms - metrics.uptime()) / kSecondMs * kSecondMs)},
+      {"role", name_of(report.mode())},
+      {"behind", behind(reports, report)},
+      {"sessions", or_null(metrics.has_global_sessions(), metrics.global_sessions())},
+      {"connections",
+       or_null(metrics.has_num_alive_connections(), metrics.num_alive_connections())},
+      {"watches", or_null(metrics.has_watch_count(), metrics.watch_count())},
+      {"znodes", or_null(metrics.has_znode_count(), metrics.znode_count())},
+      {"free", or_null(metrics.has_data_disk_free_bytes(), metrics.data_disk_free_bytes())},
+      {"total", or_null(metrics.has_data_disk_total_bytes(), metrics.data_disk_total_bytes())},
+      {"version", report.status.version()}};
 }
 
 // The time at which the last of the other members lost its link to this one. 0 if none reports it.
@@ -87,10 +78,9 @@ int64_t lost_since(const std::vector<MemberReport>& reports, const MemberReport&
   int64_t since_ms = 0;
   if (!silent.id || silent.link != MemberReport::Link::kDown) return since_ms;
   for (const MemberReport& report : reports) {
-    for (const PeerReport& peer : report.peers) {
-      if (peer.id != *silent.id || !peer.lost_ms_ago) continue;
-      since_ms = std::max(since_ms, now_ms - *peer.lost_ms_ago);
-    }
+    const status::Peer* peer = report.peer(silent.id);
+    if (peer == nullptr || !peer->has_lost_ms_ago()) continue;
+    since_ms = std::max(since_ms, now_ms - peer->lost_ms_ago());
   }
   return since_ms;
 }
@@ -228,7 +218,7 @@ void MemberList::take(const std::vector<MemberReport>& reports, int64_t now_ms) 
   }
   // When nobody is left to tell who the others are, we still know.
   const bool is_told = std::any_of(reports.begin(), reports.end(),
-                                   [](const MemberReport& one) { return !one.configured.empty(); });
+                                   [](const MemberReport& one) { return !one.members().empty(); });
   for (Json& before : members_) {
     const bool is_there = std::any_of(members.begin(), members.end(), [&](const Json& member) {
       return member["id"] == before["id"] || member["address"] == before["address"];

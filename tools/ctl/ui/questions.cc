@@ -6,7 +6,7 @@
 
 #include "tools/ctl/base/message.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/top/view.h"
@@ -168,7 +168,7 @@ Result<int64_t> moment_in(const std::string& text) {
 
 Json causes_json(const std::vector<doctor::Record>& records, Span span, bool is_global) {
   Json causes = Json::array();
-  for (const Finding& finding : doctor::judge(records, {}, span, is_global)) {
+  for (const Finding& finding : doctor::diagnose(records, {}, span, is_global)) {
     // The page tells where the record begins in its own way.
     if (finding.from_ms == 0 || finding.kind == Cause::kRecordShort) continue;
     Json& cause = causes.emplace_back(to_json(finding));

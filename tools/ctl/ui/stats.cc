@@ -10,13 +10,10 @@ namespace topod::ctl::ui {
 
 namespace {
 
-// By how much a counter has grown; nothing if the server has started anew.
-std::optional<double> growth(const MemberReport& before, const MemberReport& now,
-                             const std::string& key) {
-  const auto then = before.number(key);
-  const auto here = now.number(key);
-  if (!then || !here || *here < *then) return std::nullopt;
-  return static_cast<double>(*here - *then);
+// Returns nothing if the server has started anew.
+std::optional<double> growth(int64_t before, int64_t now) {
+  return now < before ? std::nullopt
+                      : std::optional(static_cast<double>(now) - static_cast<double>(before));
 }
 
 std::optional<double> per_second(std::optional<double> growth, int64_t passed_ms) {
@@ -25,10 +22,7 @@ std::optional<double> per_second(std::optional<double> growth, int64_t passed_ms
 }
 
 // Of what happened meanwhile; nothing if nothing did.
-std::optional<double> mean(const MemberReport& before, const MemberReport& now,
-                           const std::string& name) {
-  const auto sum = growth(before, now, "sum_" + name);
-  const auto count = growth(before, now, "cnt_" + name);
+std::optional<double> mean(std::optional<double> sum, std::optional<double> count) {
   if (!sum || !count || *count == 0) return std::nullopt;
   return *sum / *count;
 }
@@ -44,13 +38,19 @@ Json number(const std::optional<double>& value) {
 
 Stats::Point Stats::point_of(const MemberReport& before, const MemberReport& now,
                              int64_t passed_ms) {
-  const auto watches = now.number("watch_count");
-  return {per_second(growth(before, now, "packets_received"), passed_ms),
-          mean(before, now, "readlatency"),
-          mean(before, now, "updatelatency"),
-          mean(before, now, "fsynctime"),
-          watches ? Value(static_cast<double>(*watches)) : std::nullopt,
-          per_second(growth(before, now, "watch_events_sent"), passed_ms)};
+  if (!before.status.has_metrics() || !now.status.has_metrics()) return {};
+  const auto grown = [&](int64_t (status::Metrics::*counter)() const) {
+    return growth((before.metrics().*counter)(), (now.metrics().*counter)());
+  };
+  using status::Metrics;
+  return {per_second(grown(&Metrics::packets_received), passed_ms),
+          mean(grown(&Metrics::sum_readlatency), grown(&Metrics::cnt_readlatency)),
+          mean(grown(&Metrics::sum_updatelatency), grown(&Metrics::cnt_updatelatency)),
+          mean(grown(&Metrics::sum_fsynctime), grown(&Metrics::cnt_fsynctime)),
+          static_cast<double>(now.metrics().watch_count()),
+          now.metrics().has_watch_events_sent()
+              ? per_second(grown(&Metrics::watch_events_sent), passed_ms)
+              : std::nullopt};
 }
 
 Stats::Point Stats::point_of(const doctor::Minute& time) {

@@ -6,7 +6,7 @@
 
 #include "server/config/version.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl::ui {
@@ -265,7 +265,7 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
   one.judged.members.take(round.reports, round.at_ms);
   one.judged.members.set_host_names(round.host_names);
   if (was_silent != (one.judged.members.silent_since_ms() != 0)) must_check_ = true;
-  one.judged.findings = doctor::as_of_now(doctor::judge(
+  one.judged.findings = doctor::as_of_now(doctor::diagnose(
       *round.records, round.reports, {round.at_ms - kRecentMs, round.at_ms}, one.name == kGlobal));
   one.queues.owners = std::move(round.owners);
   if (one.judged.same_as.empty()) {

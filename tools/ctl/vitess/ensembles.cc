@@ -17,7 +17,7 @@ std::optional<double> leader_clock_ahead_ms(Context context) {
   const auto servers = find_servers(context);
   if (!servers) return std::nullopt;
   for (const MemberReport& report : ask_members(servers->addresses, servers->asking)) {
-    if (report.mode != "leader" && report.mode != "standalone") continue;
+    if (!report.leads()) continue;
     const bool is_measurable = std::abs(report.clock_ahead_ms.value_or(0)) > report.clock_error_ms;
     return is_measurable ? report.clock_ahead_ms : 0;
   }

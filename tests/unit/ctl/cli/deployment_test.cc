@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/ctl/members/reports.h"
+#include "tests/unit/ctl/reports/reports.h"
 #include "tools/ctl/cli/registry_copy.h"
-#include "tools/ctl/doctor/clusters_compared.h"
+#include "tools/ctl/doctor/checks/certificates.h"
 #include "tools/ctl/members/maintenance.h"
 
 namespace topod::ctl {
@@ -50,7 +50,7 @@ TEST(Deployment, AServerThatWasInitializedAgainIsNoMember) {
   read_conf("serverId=1\nserver.1=h2:2888:3888:participant;h2:2181\n", fresh);
   mark_foreign_servers(reports, {}, false);
   EXPECT_EQ(reports[1].id, 2U);
-  EXPECT_EQ(reports[1].unreachable, "it belongs to ensemble 0x2, not to prod/zone1");
+  EXPECT_EQ(reports[1].unreachable, "it belongs to ensemble 0x0000000000000002, not to prod/zone1");
   EXPECT_THAT(told_once(reports), testing::ElementsAre("ensemble.differs 1"));
   EXPECT_NE(why_not_rejoined(reports), "");
   EXPECT_NE(why_not_stop(reports, {3}), "");
@@ -59,7 +59,7 @@ TEST(Deployment, AServerThatWasInitializedAgainIsNoMember) {
 TEST(Deployment, AForeignServerIsOneProblemHoweverLongItsMachineWasDown) {
   constexpr int64_t kNowMs = 10'000'000;
   std::vector<MemberReport> reports = members_of_zone1();
-  reports[1].mntr["ensemble_id"] = "0x2";
+  reports[1].status.mutable_identity()->set_ensemble_id(2);
   mark_foreign_servers(reports, {}, false);
   for (const int64_t lost_ms : {kNowMs - 1'000, kNowMs - 60'000}) {
     std::string text = doctor::line_of({"h2:2181", 2, kNowMs, kNowMs, reports[1].unreachable});
@@ -69,7 +69,7 @@ TEST(Deployment, AForeignServerIsOneProblemHoweverLongItsMachineWasDown) {
               Json({{"t", lost_ms}, {"event", "link.lost"}, {"member", 2}, {"text", "a"}}).dump() +
               "\n";
     }
-    auto found = doctor::judge(doctor::read_records(text), reports, {1, kNowMs}, false);
+    auto found = doctor::diagnose(doctor::read_records(text), reports, {1, kNowMs}, false);
     std::erase_if(found,
                   [](const Finding& one) { return one.severity >= Finding::Severity::kNote; });
     ASSERT_EQ(found.size(), 1U) << lost_ms;
@@ -90,9 +90,9 @@ TEST(Deployment, AllServersAreForeignIfTheRegistryExpectsAnotherEnsemble) {
 
 TEST(Deployment, SettingsAreComparedOnlyBetweenServersThatListThem) {
   std::vector<MemberReport> reports = members_of_zone1();
-  reports[0].conf["setting.jute.maxbuffer"] = reports[1].conf["setting.jute.maxbuffer"] = "2048";
+  for (const size_t i : {0U, 1U}) read_conf("setting.jute.maxbuffer=2048", reports[i].status);
   EXPECT_THAT(told_once(reports), testing::ElementsAre("settings.differ 0"));
-  reports[2].mntr.erase("ensemble_id");
+  reports[2].status.mutable_identity()->clear_ensemble_id();
   EXPECT_THAT(told_once(reports), testing::IsEmpty());
 }
 

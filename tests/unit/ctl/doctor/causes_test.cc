@@ -7,7 +7,7 @@
 #include <string>
 
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 
 namespace topod::ctl::doctor {
 namespace {
@@ -27,7 +27,7 @@ std::vector<Finding> judged(int64_t minutes, const Line& line, const std::string
     if (ago == 0) json.update({{"t", kJudgedMs - 5'000}, {"s", 5}, {"look", true}});
     text += "\n" + json.dump();
   }
-  return judge(read_records(text), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
+  return diagnose(read_records(text), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
 }
 
 std::vector<std::string> troubles(const std::vector<Finding>& findings) {
@@ -127,7 +127,7 @@ TEST(Causes, AServerThatEndsAgainAndAgainIsOneCause) {
               Json({{"t", at_ms + 9}, {"event", "fatal"}, {"why", "EIO"}, {"text", "b"}}).dump() +
               "\n";
   }
-  const auto found = judge(read_records(events), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
+  const auto found = diagnose(read_records(events), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
   ASSERT_THAT(troubles(found), ElementsAre("server.died"));
   EXPECT_EQ(found[0].what, "the server exited with a fatal error: EIO (4000 times)");
 }
@@ -146,11 +146,11 @@ TEST(Causes, WhatTwoCausesCouldExplainGoesWithTheOneThatHadMoreOfItsTime) {
 }
 
 TEST(Causes, ALinkThatWasLostBeforeAServerWasStoppedIsNotPutDownToThat) {
-  const auto found = judge(read_records(R"({"t":900000,"s":60,"server":1,"role":"follower"}
+  const auto found = diagnose(read_records(R"({"t":900000,"s":60,"server":1,"role":"follower"}
 {"t":970000,"event":"link.lost","member":3,"text":"a"}
 {"t":975000,"event":"stop","text":"b"}
 {"t":976000,"event":"start","text":"c"})"),
-                           {}, {900'000, 980'000}, false);
+                              {}, {900'000, 980'000}, false);
   EXPECT_THAT(troubles(found), ElementsAre("link.lost"));
 }
 
@@ -171,7 +171,7 @@ TEST(Causes, WhoWaitsForTheNextLeaderDoesSoForWhatDroveOutTheLast) {
       add(role);
       add({{"t", 979'000}, {"s", 1}, {"role", "follower"}});
     }
-    return troubles(judge(read_records(text), {}, {900'000, 980'000}, false));
+    return troubles(diagnose(read_records(text), {}, {900'000, 980'000}, false));
   };
   EXPECT_THAT(troubles_with_slow(3), ElementsAre("disk.slow"));
   EXPECT_THAT(troubles_with_slow(2), testing::Contains("server.waits"));
@@ -293,7 +293,7 @@ TEST(Causes, ASecretDiffersOnlyIfItWasReplacedOutsideARotationAndNotEverywhere) 
         text += event.dump() + "\n";
       }
     }
-    return troubles(judge(read_records(text), {}, {900'000, 980'000}, false));
+    return troubles(diagnose(read_records(text), {}, {900'000, 980'000}, false));
   };
   EXPECT_THAT(with({{false}, {}, {}}), ElementsAre("secret.differs"));
   EXPECT_THAT(with({{false}, {false}, {false}}), IsEmpty());
@@ -308,7 +308,7 @@ TEST(Causes, AFailedStartLastsUntilTheServerRunsAgain) {
 {"t":971000,"event":"start.failed","why":"latest","text":"b"}
 )";
   const auto now = [](const std::string& text) {
-    return as_of_now(judge(read_records(text), {}, {900'000, 980'000}, false));
+    return as_of_now(diagnose(read_records(text), {}, {900'000, 980'000}, false));
   };
   const auto found = now(failed);
   ASSERT_THAT(troubles(found), ElementsAre("start.failed"));

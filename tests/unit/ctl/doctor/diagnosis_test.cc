@@ -7,9 +7,8 @@
 #include <cstdlib>
 #include <string>
 
-#include "tests/unit/ctl/members/reports.h"
+#include "tests/unit/ctl/reports/reports.h"
 #include "tools/ctl/doctor/causes.h"
-#include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl {
 namespace {
@@ -68,10 +67,10 @@ std::vector<MemberReport> agreed_ensemble(const std::string& more) {
 TEST(Diagnosis, AWildcardInAMembersOwnEntryIsNoDifference) {
   std::vector<MemberReport> reports = healthy();
   set_conf(reports, "cell.1=a\ncell.2=b\ncell.3=c\n");
-  reports[0].configured[0].peer_address = "0.0.0.0:2888";
-  reports[1].configured[1].peer_address = "[::]:2888";
+  entry_at(reports[0], 0).set_peer_address("0.0.0.0:2888");
+  entry_at(reports[1], 1).set_peer_address("[::]:2888");
   EXPECT_THAT(troubles(reports), IsEmpty());
-  reports[2].configured[2].peer_address = "0.0.0.0:2889";
+  entry_at(reports[2], 2).set_peer_address("0.0.0.0:2889");
   EXPECT_THAT(troubles(reports), Contains(HasSubstr("configured members, addresses")));
 }
 
@@ -97,14 +96,14 @@ TEST(Diagnosis, AFileThatNamesNobodyElseWouldBeginAnEmptyTreeOnANewDisk) {
 
 TEST(MemberReport, IsReadFromTheWordsOfAServer) {
   const MemberReport report = healthy()[1];
-  EXPECT_EQ(report.version, "3.9.4-topod-0.1.0");
-  EXPECT_EQ(report.mode, "follower");
-  EXPECT_EQ(report.zxid, Zxid(0x10000000007));
+  EXPECT_EQ(report.status.version(), "3.9.4-topod-0.1.0");
+  EXPECT_EQ(report.mode(), status::FOLLOWER);
+  EXPECT_EQ(report.zxid(), Zxid(0x10000000007));
   EXPECT_EQ(report.id, 2U);
-  ASSERT_EQ(report.configured.size(), 3U);
-  EXPECT_EQ(report.configured[2].peer_address, "h3:2888");
-  EXPECT_EQ(report.configured[2].client_address, "h3:2181");
-  EXPECT_EQ(report.configured[2].cell, "c");
+  ASSERT_EQ(report.members().size(), 3);
+  EXPECT_EQ(report.members()[2].peer_address(), "h3:2888");
+  EXPECT_EQ(report.members()[2].listed().plain(), "h3:2181");
+  EXPECT_EQ(report.members()[2].cell(), "c");
 }
 
 TEST(Doctor, FindsNothingWrongWithAHealthyEnsemble) {
@@ -264,23 +263,23 @@ MemberReport waiting(const std::string& address, const std::string& more = "") {
   report.address = address;
   report.runs = true;
   report.unreachable = "no leader";
-  EXPECT_FALSE(
-      read_srvr("This ZooKeeper instance is not currently serving requests\n"
-                "Peer 2: connecting\nPeer 3: connecting\n" +
-                    more,
-                report));
+  read_srvr(
+      "This ZooKeeper instance is not currently serving requests\n"
+      "Peer 2: connecting\nPeer 3: connecting\n" +
+          more,
+      report);
   return report;
 }
 
 TEST(Doctor, SaysThatThereIsNoQuorumWhereNobodyServes) {
-  EXPECT_TRUE(waiting("h1:2181").is_waiting);
+  EXPECT_TRUE(waiting("h1:2181").is_waiting());
   EXPECT_THAT(troubles({waiting("h1:2181")}),
               Contains(HasSubstr("no quorum is visible from here: 1 of 3 members are running")));
   EXPECT_THAT(troubles({waiting("h1:2181"), waiting("h2:2181")}),
               Contains(HasSubstr("no leader, although 2 of 3 members are running")));
   auto reports = healthy();
   reports[0].unreachable = reports[1].unreachable = "connect: refused";
-  reports[2].mode = "read-only";
+  reports[2].status.set_mode(status::READ_ONLY);
   EXPECT_THAT(troubles(reports),
               Contains(HasSubstr("no quorum is visible from here: 1 of 3 members are running")));
   EXPECT_THAT(troubles(reports), Not(Contains(testing::EndsWith(": there is no leader"))));
@@ -305,7 +304,7 @@ TEST(Doctor, TellsOneDeadServerOnceAlsoWithoutARecord) {
 TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble) {
   auto read_only = healthy();
   read_only[0].unreachable = read_only[1].unreachable = "no answer in time";
-  read_only[2].mode = "read-only";
+  read_only[2].status.set_mode(status::READ_ONLY);
   for (const auto& reports : {read_only, std::vector{waiting("h1:2181", "Zxid: 0x100000007\n")}}) {
     EXPECT_THAT(told_once(reports), testing::ElementsAre(HasSubstr("quorum.unseen")));
     EXPECT_THAT(advice(reports), Contains(HasSubstr("run `topoctl doctor` on their machines")));
@@ -339,7 +338,8 @@ TEST(Doctor, AdvisesARestartAfterALostDataDirectoryOnlyIfAQuorumHasTheData) {
 
 TEST(Doctor, TellsAnUnusableConfigurationFromAServerThatIsDown) {
   auto reports = healthy();
-  reports[2].restart_error = "topod.cfg:9: maxClientCnxns: expected a number";
+  reports[2].status.mutable_config()->set_restart_error(
+      "topod.cfg:9: maxClientCnxns: expected a number");
   EXPECT_THAT(told_once(reports), testing::ElementsAre("start.at_risk 0"));
   reports[2].unreachable = "connect: No such file or directory";
   reports[2].machine.log_command = "journalctl -u topod";
@@ -350,10 +350,10 @@ TEST(Doctor, TellsAClosedPortFromAServerThatHangs) {
   auto reports = healthy();
   reports[2].link = MemberReport::Link::kUp;
   reports[2].unreachable = "connect: timed out";
-  reports[2].is_closed = true;
+  reports[2].error = {client::ConnectionError::kConnect, "refused"};
   EXPECT_THAT(advice(reports), Contains(HasSubstr("firewalls")));
   reports[2].unreachable = "timed out";
-  reports[2].is_closed = false;
+  reports[2].error.reset();
   EXPECT_THAT(advice(reports), Not(Contains(HasSubstr("firewalls"))));
 }
 
@@ -442,7 +442,7 @@ TEST(Doctor, SaysWhatIsWellToo) {
 
 TEST(Doctor, SaysThatNobodyLeads) {
   auto reports = healthy();
-  reports[0].mode = "read-only";
+  reports[0].status.set_mode(status::READ_ONLY);
   EXPECT_THAT(troubles(reports), Contains("problem the ensemble: there is no leader"));
 }
 
@@ -512,14 +512,14 @@ TEST(Doctor, NamesWhatHoldsTheMemory) {
 
 TEST(Doctor, SaysThatMembersDisagreeAboutTheMembers) {
   auto reports = healthy();
-  reports[2].configured.pop_back();
+  reports[2].status.mutable_config()->mutable_members()->RemoveLast();
   EXPECT_THAT(troubles(reports),
               Contains(HasSubstr("problem server 3 (h3:2181): the server's configured members")));
 }
 
 TEST(Doctor, SaysThatVersionsDifferAndThatOthersAreFarAway) {
   auto reports = healthy();
-  reports[0].version = "3.9.4-topod-0.2.0";
+  reports[0].status.set_version("3.9.4-topod-0.2.0");
   reports[1].agreement_ms = 250;
   EXPECT_THAT(troubles(reports),
               Contains(HasSubstr("warning versions: the members run different")));
@@ -528,7 +528,8 @@ TEST(Doctor, SaysThatVersionsDifferAndThatOthersAreFarAway) {
 
 TEST(Doctor, SaysOnceThatSessionsAreShorterThanVitessAsksFor) {
   auto reports = healthy();
-  for (MemberReport& report : reports) report.conf["maxSessionTimeout"] = "20000";
+  for (MemberReport& report : reports)
+    report.status.mutable_config()->set_max_session_timeout_ms(20'000);
   EXPECT_THAT(troubles(reports), testing::ElementsAre(HasSubstr("session timeout is 20000 ms")));
 }
 
@@ -548,9 +549,9 @@ TEST(Doctor, ReportsAFailedMeasurementAsSuch) {
   auto reports = healthy();
   read_mntr("zk_log_disk_free_bytes\t0\nzk_log_disk_total_bytes\t0\n", reports[2]);
   EXPECT_THAT(told_once(reports), testing::ElementsAre("server.unasked 0"));
-  EXPECT_FALSE(is_short_of_space(reports[2]));
+  EXPECT_FALSE(reports[2].is_short_of_space());
   reports = healthy();
-  reports[2].mntr.clear();
+  reports[2].status.clear_metrics();
   reports[2].query_error = "mntr: timed out";
   EXPECT_THAT(troubles(reports), testing::ElementsAre(HasSubstr("mntr: timed out")));
   EXPECT_THAT(advice(reports), Not(Contains(HasSubstr("whitelist"))));
@@ -560,7 +561,7 @@ TEST(Doctor, ANameThatAFollowerCannotResolveIsNoLostVoter) {
   auto reports = seen_by_a_follower(
       "Peer 1: linked (h1:2888)\nPeer 3: waiting (cannot resolve h3: not found)\n");
   reports[2].is_guess = false;
-  reports[2].is_unresolved = true;
+  reports[2].error = {client::ConnectionError::kOther, "not found", "resolve"};
   EXPECT_THAT(told_once(reports), testing::ElementsAre("server.unasked 0", "server.unasked 0",
                                                        "link.lost 0", "quorum.thin 1"));
   EXPECT_THAT(troubles(reports), Contains(HasSubstr("(server 1), because servers 2 and 3 cannot")));
@@ -574,7 +575,7 @@ TEST(Doctor, RecordsThatCannotBeReadAreNoLostQuorum) {
 {"now":980000,"since":1,"server":2}
 {"t":900000,"event":"following","serving":true,"leader":1,"text":"a"}
 {"t":910000,"event":"looking","text":"b"})");
-  const auto found = doctor::judge(records, {}, {900'000, 980'000}, false);
+  const auto found = doctor::diagnose(records, {}, {900'000, 980'000}, false);
   EXPECT_EQ(found.front().id(), "server.waits");
 }
 
@@ -583,15 +584,15 @@ TEST(Doctor, AMemberThatDiedDuringAHandshakeIsDownAndRefusesNobody) {
 {"t":970000,"event":"member.refused","member":3,"why":"it ended the connection","text":"a"})");
   auto reports = healthy();
   reports[2].unreachable = "connect: Connection refused";
-  for (const Finding& finding : doctor::judge(records, reports, {900'000, 980'000}, false)) {
+  for (const Finding& finding : doctor::diagnose(records, reports, {900'000, 980'000}, false)) {
     EXPECT_NE(finding.id(), "members.refuse");
   }
 }
 
 TEST(Doctor, NamesTheEmptyMemberThatAQuorumLacks) {
   std::vector<MemberReport> reports = {waiting("h1:2181"), waiting("h2:2181"), {}};
-  reports[0].zxid = Zxid(7);
-  reports[1].zxid = Zxid();
+  reports[0].status.set_zxid(7);
+  reports[1].status.set_zxid(0);
   reports[2].unreachable = "connect: Connection refused";
   EXPECT_THAT(troubles(reports), Contains(HasSubstr("h2:2181: the server has an empty data")));
 }

@@ -8,7 +8,7 @@
 
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
 
 namespace topod::ctl::doctor {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 std::vector<std::string> names_of(const std::vector<Record>& records) {
   const int64_t end_ms = end_of(records);
   std::vector<std::string> names;
-  for (Finding& finding : judge(records, {}, {end_ms - kRecentMs, end_ms}, false)) {
+  for (Finding& finding : diagnose(records, {}, {end_ms - kRecentMs, end_ms}, false)) {
     if (finding.severity == Finding::Severity::kGood || finding.id() == "record.short") continue;
     std::sort(finding.servers.begin(), finding.servers.end());
     std::string whom;

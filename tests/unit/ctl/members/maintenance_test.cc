@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/unit/ctl/members/reports.h"
+#include "tests/unit/ctl/reports/reports.h"
 
 namespace topod::ctl {
 namespace {
@@ -30,7 +30,7 @@ TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
   };
   const auto with = [](size_t index, const char* key, const char* value) {
     auto reports = healthy();
-    reports[index].mntr[key] = value;
+    read_mntr(std::string("zk_") + key + "\t" + value, reports[index]);
     return reports;
   };
   check(with(2, "votes", "0"), "server 3 does not vote yet");
@@ -39,7 +39,7 @@ TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
   check(lagging, "server 3 is at least 4.2 s behind the leader");
   EXPECT_EQ(told_once(lagging).at(0).substr(0, 11), "server.lags");
   lagging[2].unreachable = "it is running but has no leader";
-  lagging[2].is_waiting = true;
+  lagging[2].status.set_mode(status::NOT_SERVING);
   check(lagging, "server 3 is still synchronizing, and at least 4.2 s behind the leader");
   check(with(2, "current_write_outage_ms", "3000"), "server 3 has no leader");
   check(with(2, "data_disk_free_bytes", "1000"), "the disk of server 3 is nearly full");
@@ -63,16 +63,16 @@ TEST(CanStop, ManyRecentTransactionsAreNoLag) {
 
 TEST(CanStop, WeightsGroupsAndObserversCount) {
   auto weighted = healthy();
-  weighted[0].configured[0].weight = 3;
+  entry_at(weighted[0], 0).set_weight(3);
   EXPECT_NE(why_not_stop(weighted, {1}), "");
   EXPECT_EQ(why_not_stop(weighted, {2, 3}), "");
 
   auto grouped = healthy();
-  for (ConfiguredMember& member : grouped[0].configured) member.group = member.id == 3 ? 2 : 1;
+  for (const int index : {0, 1, 2}) entry_at(grouped[0], index).set_group(index == 2 ? 2 : 1);
   EXPECT_NE(why_not_stop(grouped, {3}), "");
 
   auto observed = healthy();
-  observed[0].configured[2].is_observer = true;
+  entry_at(observed[0], 2).set_is_observer(true);
   EXPECT_EQ(why_not_stop(observed, {3}), "");
   EXPECT_NE(why_not_stop(observed, {2}), "");
 }

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/ctl/reports/reports.h"
+
 namespace topod::ctl {
 namespace {
 

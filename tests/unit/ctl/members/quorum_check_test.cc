@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/ctl/members/reports.h"
+#include "tests/unit/ctl/reports/reports.h"
 #include "tests/unit/replica/ensemble_driver.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/members/maintenance.h"
@@ -25,20 +25,27 @@ BrokenLinks broken_links(uint32_t voters, uint32_t graph) {
   return broken;
 }
 
+status::Peer& add_peer(MemberReport& report, uint32_t id, bool has_link) {
+  status::Peer& peer = *report.status.add_peers();
+  peer.set_id(id);
+  if (has_link) peer.set_state(status::Peer::LINKED);
+  return peer;
+}
+
 // Only one end of each broken link has noticed, either by its silence or by its loss.
 std::vector<MemberReport> reports_with(uint32_t voters, const BrokenLinks& broken) {
-  std::vector<ConfiguredMember> members(voters);
-  for (uint32_t id = 1; id <= voters; ++id) members[id - 1].id = id;
+  MemberEntries members;
+  for (uint32_t id = 1; id <= voters; ++id) members.Add()->set_id(id);
   std::vector<MemberReport> reports = healthy();
   reports.resize(voters, MemberReport(reports.back()));
   for (uint32_t id = 1; id <= voters; ++id) {
     reports[id - 1].id = id;
-    reports[id - 1].configured = members;
+    *reports[id - 1].status.mutable_config()->mutable_members() = members;
   }
   for (const auto& [one, other] : broken) {
     const bool is_silent = (one + other) % 2 == 0;
-    reports[one - 1].peers.push_back({.id = other, .is_linked = is_silent});
-    reports[other - 1].peers.push_back({.id = one, .is_linked = true, .is_silent = is_silent});
+    add_peer(reports[one - 1], other, is_silent);
+    add_peer(reports[other - 1], one, true).set_is_silent(is_silent);
   }
   return reports;
 }
@@ -86,9 +93,10 @@ TEST(QuorumCheck, AgreesWithRealReplicasOnEveryGraphOfThreeAndFiveVoters) {
 
 TEST(QuorumCheck, AnUnknownVoterIsNotTrustedIfTheStoppingMemberFindsItSilent) {
   std::vector<MemberReport> reports = {reports_with(3, {}).front()};
-  reports[0].peers = {{.id = 2, .is_linked = true}, {.id = 3, .is_linked = true}};
+  add_peer(reports[0], 2, true);
+  add_peer(reports[0], 3, true);
   EXPECT_EQ(why_not_stop(reports, {1}, QuorumCheck::Unknown::kHealthy), "");
-  reports[0].peers[1].is_silent = true;
+  reports[0].status.mutable_peers(1)->set_is_silent(true);
   EXPECT_EQ(why_not_stop(reports, {1}, QuorumCheck::Unknown::kHealthy),
             "the remaining voters (server 2) are not a quorum: server 3 does not answer server 1");
   EXPECT_EQ(why_not_stop(reports, {3}, QuorumCheck::Unknown::kHealthy), "");
@@ -112,7 +120,8 @@ TEST(QuorumCheck, ANewVoterThatIsUnlinkedOrSilentCostsFaultTolerance) {
   auto reports = reports_with(4, {});
   reports.pop_back();
   EXPECT_EQ(cost(reports), "") << "only this machine cannot ask server 4";
-  reports[0].peers = {{.id = 4, .is_linked = true, .is_silent = true}};
+  reports[0].status.clear_peers();
+  add_peer(reports[0], 4, true).set_is_silent(true);
   EXPECT_EQ(cost(reports), drop + "server 4 does not answer server 1");
 }
 

@@ -2,7 +2,9 @@
 
 #include <gmock/gmock.h>
 
-#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/diagnosis.h"
+
+#include "tests/unit/ctl/reports/reports.h"
 
 namespace topod::ctl::ui {
 namespace {
@@ -15,13 +17,13 @@ constexpr int64_t kNowMs = 1'800'000'000'000;
 // Three members, of which these are silent. Those of global stand in three cells.
 std::vector<MemberReport> reports(const std::string& ensemble, const std::set<uint32_t>& silent) {
   std::vector<MemberReport> all;
-  std::vector<ConfiguredMember> configured;
+  MemberEntries configured;
   for (uint32_t id = 1; id <= 3; ++id) {
     const std::string number = std::to_string(id);
-    ConfiguredMember& member = configured.emplace_back();
-    member.id = id;
-    member.peer_address = "h" + number + ":2888";
-    member.cell = ensemble == "global" ? "zone" + number : ensemble;
+    status::Member& member = *configured.Add();
+    member.set_id(id);
+    member.set_peer_address("h" + number + ":2888");
+    member.set_cell(ensemble == "global" ? "zone" + number : ensemble);
   }
   for (uint32_t id = 1; id <= 3; ++id) {
     MemberReport report;
@@ -30,10 +32,11 @@ std::vector<MemberReport> reports(const std::string& ensemble, const std::set<ui
     if (silent.contains(id)) {
       report.unreachable = "nobody listens there";
     } else {
-      report.mode = id == (silent.contains(1) ? 2 : 1) ? "leader" : "follower";
+      report.status.set_mode(id == (silent.contains(1) ? 2 : 1) ? status::LEADER
+                                                                : status::FOLLOWER);
       report.runs = true;
-      report.mntr = {{"uptime", "1000"}};
-      report.configured = configured;
+      report.status.mutable_metrics()->set_uptime(1'000);
+      *report.status.mutable_config()->mutable_members() = configured;
       for (const uint32_t other : silent) {
         read_srvr("Peer " + std::to_string(other) + ": waiting (refused)", report);
       }
@@ -47,7 +50,7 @@ JudgedEnsemble judged(const std::string& name, const std::set<uint32_t>& silent)
   JudgedEnsemble one{.name = name, .members = {}, .findings = {}};
   one.members.take(reports(name, {}), kNowMs - 60'000);
   one.members.take(reports(name, silent), kNowMs);
-  one.findings = doctor::judge({}, reports(name, silent), {kNowMs, kNowMs}, name == "global");
+  one.findings = doctor::diagnose({}, reports(name, silent), {kNowMs, kNowMs}, name == "global");
   return one;
 }
 

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/unit/ctl/reports/reports.h"
+
 namespace topod::ctl::ui {
 namespace {
 
@@ -12,8 +14,9 @@ MemberReport serving(uint32_t id) {
   report.address = "h" + std::to_string(id) + ":2181";
   report.id = id;
   report.runs = true;
-  report.mode = "follower";
-  for (const uint32_t each : {1U, 2U, 3U}) report.configured.emplace_back().id = each;
+  report.status.set_mode(status::FOLLOWER);
+  for (const uint32_t each : {1U, 2U, 3U})
+    report.status.mutable_config()->add_members()->set_id(each);
   return report;
 }
 
@@ -29,7 +32,7 @@ TEST(MemberList, AMemberThatDiesWhileItTellsIsStillKnown) {
   list.take({serving(1), serving(2), serving(3)}, kTakenMs);
   MemberReport half = serving(1);
   half.id.reset();
-  half.configured.clear();
+  half.status.clear_config();
   list.take({half}, kTakenMs + 1);
   ASSERT_EQ(list.members().size(), 3);
   EXPECT_EQ(list.members()[0]["id"], 1);
@@ -63,7 +66,7 @@ TEST(MemberList, WhoWasSilentBeforeWeCameIsSoSinceTheLastOfTheOthersLostIt) {
 
 TEST(MemberList, HostNamesAndTheDeploymentOutlastAnOutage) {
   MemberReport report = serving(1);
-  report.mntr = {{"cluster_name", "prod/global"}, {"cluster_id", "5f0c1a9e33d84b27"}};
+  read_mntr("zk_cluster_name\tprod/global\nzk_cluster_id\t5f0c1a9e33d84b27\n", report);
   MemberList list;
   list.take({report}, kTakenMs);
   list.set_host_names({{"h1:2181", "topo1"}});

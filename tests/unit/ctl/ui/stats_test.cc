@@ -2,15 +2,18 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/unit/ctl/reports/reports.h"
+
 namespace topod::ctl::ui {
 namespace {
 
 MemberReport report(int64_t received, int64_t writes, int64_t waited_ms) {
   MemberReport one;
   one.id = 1;
-  one.mntr = {{"packets_received", std::to_string(received)},
-              {"cnt_updatelatency", std::to_string(writes)},
-              {"sum_updatelatency", std::to_string(waited_ms)}};
+  status::Metrics& metrics = *one.status.mutable_metrics();
+  metrics.set_packets_received(received);
+  metrics.set_cnt_updatelatency(writes);
+  metrics.set_sum_updatelatency(waited_ms);
   return one;
 }
 

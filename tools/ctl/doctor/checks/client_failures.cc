@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "tools/ctl/base/moments.h"
-#include "tools/ctl/doctor/finders.h"
+#include "tools/ctl/doctor/checks/examination.h"
 
 namespace topod::ctl::doctor {
 
@@ -14,8 +14,6 @@ namespace {
 constexpr int64_t kManyRefusals = 10;
 // The failures of a single command fall into this time, because they are dated to five seconds.
 constexpr int64_t kRareRetryMs = 8'000;
-// Vitess stops waiting for a lock after 45 s.
-constexpr int64_t kLongLockWaitMs = 30'000;
 
 constexpr std::pair<std::string_view, std::string_view> kRefusalRemedies[] = {
     {"tls.not_tls",
@@ -54,23 +52,27 @@ std::string request_text(const ClientFailure& failure) {
   return failure.path.empty() ? operation : operation + " on " + failure.path;
 }
 
-class Failures : RecordedFindings {
+class Failures {
  public:
-  explicit Failures(const Record& record) : record_(record) {}
+  Failures(Examination& exam, const Record& record) : exam_(exam), record_(record) {}
 
-  std::vector<Finding> run() {
+  void run() {
     for (const Minute& minute : record_.minutes) {
       for (const auto& [reason, count] : minute.refused) judge_refusals(minute, reason, count);
       for (const auto& [reason, count] : minute.limited) judge_limit(minute, reason, count);
       for (const ClientFailure& failure : minute.failures) judge_failure(minute, failure);
       judge_lock(minute);
+      if (minute.expired < 10) continue;
+      Finding& finding = add_in(Cause::kSessionsLeft, minute, {{"count", minute.expired}});
+      finding.where = kEnsemble;
+      finding.servers.clear();
     }
-    return std::move(findings_);
   }
 
  private:
   Finding& add_in(Cause cause, const Minute& minute, Json numbers) {
-    Finding& finding = add_past(cause, record_, minute.from_ms, minute.to_ms, std::move(numbers));
+    Finding& finding =
+        exam_.add_past(cause, record_, minute.from_ms, minute.to_ms, std::move(numbers));
     finding.is_by_minutes = true;
     return finding;
   }
@@ -156,12 +158,6 @@ class Failures : RecordedFindings {
                     {{"count", failure.count},
                      {"request", request_text(failure)},
                      {"sizeBytes", failure.bytes}});
-    } else if (failure.what == "clone") {
-      Finding& finding =
-          add_of_client(Cause::kServerCloned, minute, failure, {{"source", failure.who}});
-      finding.where = "server " + std::to_string(failure.server);
-      finding.client.clear();
-      finding.servers = {failure.server};
     }
   }
 
@@ -170,23 +166,26 @@ class Failures : RecordedFindings {
     if (wait.ms < kLongLockWaitMs) return;
     // Other recipes use the same znodes for elections, whose candidates wait by design.
     const bool is_lock = wait.path.ends_with("/locks");
-    Finding& finding = add_past(is_lock ? Cause::kLockWait : Cause::kLockWaitUnsure, wait.path,
-                                minute.to_ms - wait.ms, minute.to_ms,
-                                {{"waitMs", wait.ms},
-                                 {"waiters", wait.waiters},
-                                 {"holder", wait.holder},
-                                 {"path", wait.path}});
+    Finding& finding = exam_.add_past(is_lock ? Cause::kLockWait : Cause::kLockWaitUnsure,
+                                      wait.path, minute.to_ms - wait.ms, minute.to_ms,
+                                      {{"waitMs", wait.ms},
+                                       {"waiters", wait.waiters},
+                                       {"holder", wait.holder},
+                                       {"path", wait.path}});
     const Minute* look = record_.look_after(minute);
     finding.is_over =
         look == nullptr || look->lock_wait.path != wait.path || look->lock_wait.ms < wait.ms;
   }
 
+  Examination& exam_;
   const Record& record_;
   std::map<std::string, int64_t> last_failures_ms_;  // by kind and source
 };
 
 }  // namespace
 
-std::vector<Finding> find_failures(const Record& record) { return Failures(record).run(); }
+void check_client_failures(Examination& exam) {
+  for (const Record& record : exam.records) Failures(exam, record).run();
+}
 
 }  // namespace topod::ctl::doctor

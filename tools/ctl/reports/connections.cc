@@ -1,12 +1,20 @@
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/connections.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
+
+std::map<std::string, std::string> fields_in(std::string_view line, char separator) {
+  std::map<std::string, std::string> fields;
+  for (const std::string& field : split<std::string>(line, separator)) {
+    const size_t equals = field.find('=');
+    if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
+  }
+  return fields;
+}
 
 // " /10.0.0.1:53164[1](queued=0,recved=5,sent=5,sid=0x1,lop=GETD,est=1797900480000,...)"
 std::vector<Connection> connections_in(std::string_view cons) {
@@ -16,12 +24,7 @@ std::vector<Connection> connections_in(std::string_view cons) {
     const size_t open = line.find("](");
     const size_t bracket = line.rfind('[', open);
     if (open == std::string::npos || bracket == std::string::npos || slash >= bracket) continue;
-    std::map<std::string, std::string> fields;
-    for (const std::string& field :
-         split<std::string>(line.substr(open + 2, line.rfind(')') - open - 2), ',')) {
-      const size_t equals = field.find('=');
-      if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
-    }
+    auto fields = fields_in(line.substr(open + 2, line.rfind(')') - open - 2), ',');
     const auto count = [&](const char* key) {
       // Sums of such numbers do not overflow, whatever a server says.
       constexpr int64_t kMax = 1'000'000'000'000;

@@ -4,10 +4,37 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/doctor/judgement.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/doctor/checks/examination.h"
+#include "tools/ctl/doctor/diagnosis.h"
+#include "tools/ctl/reports/discovery.h"
+#include "tools/ctl/reports/text_status.h"
 
 namespace topod::ctl {
+
+// The tests describe a member by the text that it would send. A later `conf` replaces its members.
+inline void read_srvr(std::string_view text, MemberReport& report) {
+  read_srvr(text, report.status);
+}
+inline void read_mntr(std::string_view text, MemberReport& report) {
+  read_mntr(text, report.status);
+}
+inline void read_conf(std::string_view text, MemberReport& report) {
+  if (report.status.has_config()) report.status.mutable_config()->clear_members();
+  read_conf(text, report.status);
+  if (report.config().has_server_id()) report.id = report.config().server_id();
+}
+
+inline status::Member& entry_at(MemberReport& report, int index) {
+  return *report.status.mutable_config()->mutable_members(index);
+}
+
+// Returns what the checks find in the reports, before causes and effects are grouped.
+inline std::vector<Finding> diagnose(const std::vector<MemberReport>& reports, bool is_global) {
+  const std::vector<doctor::Record> none;
+  doctor::Examination exam(reports, none, is_global);
+  doctor::run_checks(exam);
+  return exam.current;
+}
 
 // Three members, each in a cell of its own, all well.
 inline std::vector<MemberReport> healthy() {
@@ -36,7 +63,7 @@ inline std::vector<MemberReport> healthy() {
 // Causes by their ids, each with the number of what follows from it.
 inline std::vector<std::string> told_once(const std::vector<MemberReport>& reports) {
   std::vector<std::string> ids;
-  for (const Finding& finding : doctor::judge({}, reports, {1, 2}, true)) {
+  for (const Finding& finding : doctor::diagnose({}, reports, {1, 2}, true)) {
     if (finding.severity == Finding::Severity::kGood) continue;
     ids.push_back(std::string(finding.id()) + " " + std::to_string(finding.with.size()));
   }

@@ -1,10 +1,11 @@
+// Finds the clients that hold or send far more than the others, and more than they used to.
 #include <algorithm>
 #include <cmath>
 #include <map>
 #include <set>
 
 #include "tools/ctl/base/moments.h"
-#include "tools/ctl/doctor/finders.h"
+#include "tools/ctl/doctor/checks/examination.h"
 
 namespace topod::ctl::doctor {
 
@@ -27,12 +28,11 @@ constexpr double kExcessFactor = 10;
 constexpr double kRequestsPerSecond = 1'000;
 constexpr int64_t kBusyPercent = 70;
 
-// Of one client or of all, at all servers together. Doubles, as nothing in a file can overflow
-// them.
+// The use of all servers by one client or by all clients. No file can overflow a double.
 struct Use {
   double sessions = 0;
   double watches = 0;
-  // A second.
+  // These three are rates per second.
   double begun = 0;
   double left = 0;
   double znodes = 0;
@@ -44,7 +44,7 @@ struct Slice {
   int64_t to_ms = 0;
   Use all = {};
   std::map<std::string, Use> clients = {};
-  double znodes = 0;  // of the tree
+  double znodes = 0;  // The whole tree has this many.
   double data_bytes = 0;
   double free_bytes = 0;
 
@@ -56,7 +56,7 @@ struct Slice {
 
   void add(const Minute& minute) {
     const auto real = [](int64_t number) { return static_cast<double>(number); };
-    // A slice may be a little longer than the minute: nobody is to get more than he did.
+    // A slice may be a little longer than the minute, so only the common time counts.
     const int64_t common_ms = std::min(to_ms, minute.to_ms) - std::max(from_ms, minute.from_ms);
     const double share = to_ms == from_ms ? 1 : real(common_ms) / real(to_ms - from_ms);
     const auto rate = [&](int64_t number) { return share * real(number) / minute.seconds(); };
@@ -100,10 +100,10 @@ std::vector<Slice> slices_of(const std::vector<Record>& records) {
   return slices;
 }
 
-class Clients : RecordedFindings {
+class ClientLoad {
  public:
-  explicit Clients(const std::vector<Record>& records)
-      : records_(records), slices_(slices_of(records)) {
+  explicit ClientLoad(Examination& exam)
+      : exam_(exam), records_(exam.records), slices_(slices_of(records_)) {
     for (const Record& record : records_) {
       if (record.look) now_.add(*record.look);
       for (const Event& event : record.events) {
@@ -112,23 +112,22 @@ class Clients : RecordedFindings {
     }
   }
 
-  std::vector<Finding> run() {
+  void check() {
     find_holders(Cause::kClientSessions, Cause::kClientSessionsOnce, &Use::sessions, kManySessions);
     find_holders(Cause::kClientWatches, Cause::kClientWatchesOnce, &Use::watches, kManyWatches);
     for (const Episode& episode : episodes_of(&Use::left, kSessionsPerSecond)) {
-      judge_churn(Cause::kClientLeft, episode);
+      check_churn(Cause::kClientLeft, episode);
     }
     for (const Episode& episode : episodes_of(&Use::begun, kSessionsPerSecond)) {
-      judge_churn(Cause::kClientNew, episode);
+      check_churn(Cause::kClientNew, episode);
     }
     for (const Episode& episode : episodes_of(&Use::znodes, kZnodesPerSecond)) {
-      judge_growth(episode);
+      check_growth(episode);
     }
     for (const Record& record : records_) {
-      for (const Minute& minute : record.minutes) judge_requests(record, minute, false);
-      if (record.look) judge_requests(record, *record.look, true);
+      for (const Minute& minute : record.minutes) check_requests(record, minute, false);
+      if (record.look) check_requests(record, *record.look, true);
     }
-    return std::move(findings_);
   }
 
  private:
@@ -136,7 +135,7 @@ class Clients : RecordedFindings {
 
   Finding& add_client(Cause cause, const std::string& who, int64_t from_ms, int64_t to_ms,
                       Json numbers) {
-    Finding& finding = add_past(cause, "client " + who, from_ms, to_ms, std::move(numbers));
+    Finding& finding = exam_.add_past(cause, "client " + who, from_ms, to_ms, std::move(numbers));
     finding.client = who;
     finding.is_by_minutes = true;
     return finding;
@@ -147,9 +146,10 @@ class Clients : RecordedFindings {
     return own >= least && 2 * own >= slice.all.*measure;
   }
 
-  // ---- what is held --------------------------------------------------------------------------
+  // ---- sessions and watches
+  // -----------------------------------------------------------------------
 
-  // A day before, or as long before as is known. Null: then the ensemble did not exist.
+  // Returns the slice of a day earlier or else the earliest one, or null if the ensemble was new.
   [[nodiscard]] const Slice* usual_for(const Slice& slice) const {
     auto usual = std::partition_point(slices_.begin(), slices_.end(), [&](const Slice& earlier) {
       return earlier.to_ms < slice.to_ms - kDayMs;
@@ -157,21 +157,21 @@ class Clients : RecordedFindings {
     const auto told = std::count_if(records_.begin(), records_.end(),
                                     [](const Record& record) { return record.is_told; });
     if (usual == slices_.begin() && blank_ >= told) return nullptr;
-    // Who starts has no clients in its first seconds.
+    // A server has no clients in its first seconds.
     const int64_t settled_ms = slices_.front().from_ms + kMinuteMs / 2;
     while (&*usual != &slice && usual->to_ms < settled_ms) ++usual;
     return &*usual;
   }
 
-  // What it held at a member that is silent now is not known, and has moved to the others.
+  // What the client held at a member that is silent now is unknown, and has moved to the others.
   [[nodiscard]] bool may_have_moved(const Slice& slice, const std::string& who,
                                     Measure measure) const {
     return std::any_of(records_.begin(), records_.end(), [&](const Record& record) {
-      const auto lost_ms = record.is_told ? std::nullopt : lost_at(records_, record.server);
-      if (!lost_ms || slice.to_ms < *lost_ms) return false;
+      const Event* loss = record.is_told ? nullptr : last_loss_of(records_, record.server);
+      if (loss == nullptr || slice.to_ms < loss->at_ms) return false;
       const auto after = std::partition_point(
           slices_.begin(), slices_.end() - 1,
-          [&](const Slice& one) { return one.to_ms < *lost_ms + kMinuteMs / 4; });
+          [&](const Slice& one) { return one.to_ms < loss->at_ms + kMinuteMs / 4; });
       return slice.of(who).*measure < 2 * (after->of(who).*measure);
     });
   }
@@ -181,7 +181,7 @@ class Clients : RecordedFindings {
       int64_t since_ms = 0;
       double after_start = 0;
     };
-    std::map<std::string, Holder> holders;  // in the slice before
+    std::map<std::string, Holder> holders;  // These held that much in the previous slice.
     for (const Slice& slice : slices_) {
       const auto before = std::exchange(holders, {});
       for (const auto& [who, use] : slice.clients) {
@@ -208,9 +208,9 @@ class Clients : RecordedFindings {
     return slices_.back().to_ms - slice.to_ms < kMinuteMs / 4;
   }
 
-  // ---- what goes on --------------------------------------------------------------------------
+  // ---- rates ----------------------------------------------------------------------------------
 
-  // Slices that follow each other, in which one client did half of it.
+  // One client did half of all that was done in these consecutive slices.
   struct Episode {
     std::string who;
     const Slice* first = nullptr;
@@ -250,23 +250,23 @@ class Clients : RecordedFindings {
     return finding;
   }
 
-  void judge_churn(Cause cause, const Episode& episode) {
+  void check_churn(Cause cause, const Episode& episode) {
     if (episode.last->to_ms - episode.first->from_ms < kChurnMs) return;
     add_episode(cause, episode, {{"perSecond", std::llround(episode.most_per_second)}});
   }
 
-  void judge_growth(const Episode& episode) {
+  void check_growth(const Episode& episode) {
     if (episode.sum < kManyZnodes) return;
     const Slice& after = *episode.last;
     const Slice* before = episode.first;
-    // What is in the tree at the beginning of a minute stands in the one before.
+    // The size of the tree at the beginning of a minute is recorded in the previous one.
     while (before != slices_.data() && before->znodes >= episode.first->znodes &&
            episode.first->to_ms - before->to_ms <= kMinuteMs) {
       --before;
     }
     const bool is_first = before == slices_.data() && before->znodes >= episode.first->znodes;
     const double had = before->znodes - (is_first ? before->all.znodes * before->seconds() : 0);
-    // Of a queue others take away what it adds.
+    // In a queue, other clients delete what this one adds.
     if (2 * (after.znodes - had) < episode.sum) return;
     const double grown_bytes = after.data_bytes - before->data_bytes;
     // Data are written to the log and to the tree, whose pages are not full.
@@ -282,8 +282,8 @@ class Clients : RecordedFindings {
                  {"grownBytes", std::llround(std::max(grown_bytes, 0.0))}});
   }
 
-  // It is one server's loop that a client keeps busy.
-  void judge_requests(const Record& record, const Minute& minute, bool is_now) {
+  // A client keeps the event loop of one server busy, so each server is checked alone.
+  void check_requests(const Record& record, const Minute& minute, bool is_now) {
     for (const ClientUse& client : minute.clients) {
       const double per_second = static_cast<double>(client.requests) / minute.seconds();
       if (per_second < kRequestsPerSecond || 2 * client.requests < minute.requests) continue;
@@ -300,16 +300,15 @@ class Clients : RecordedFindings {
     }
   }
 
+  Examination& exam_;
   const std::vector<Record>& records_;
   const std::vector<Slice> slices_;
-  Slice now_;            // the last looks
-  ptrdiff_t blank_ = 0;  // starts with an empty data directory
+  Slice now_;            // This is the sum of the last five seconds of all members.
+  ptrdiff_t blank_ = 0;  // This many starts had an empty data directory.
 };
 
 }  // namespace
 
-std::vector<Finding> find_clients(const std::vector<Record>& records) {
-  return Clients(records).run();
-}
+void check_client_load(Examination& exam) { ClientLoad(exam).check(); }
 
 }  // namespace topod::ctl::doctor

@@ -1,5 +1,4 @@
-// What `topoctl doctor --cells` adds to the findings of each ensemble: the ensembles of a
-// deployment must have the same CA and the same revocations. Pure.
+// Checks for `topoctl doctor --cells` that all ensembles have the same CA and revocations. Pure.
 #pragma once
 
 #include <string>

@@ -1,7 +1,8 @@
-// What a server's answer to the word cons tells, as values. Pure.
+// Reads a member's answer to cons, and the lines of lcks and leas. Pure.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,5 +21,8 @@ struct Connection {
   int64_t timeout_ms = 0;  // of the session
 };
 [[nodiscard]] std::vector<Connection> connections_in(std::string_view cons);
+
+// Splits a line such as "lease=0x1f ttlMs=30000" into its values, by key.
+[[nodiscard]] std::map<std::string, std::string> fields_in(std::string_view line, char separator);
 
 }  // namespace topod::ctl

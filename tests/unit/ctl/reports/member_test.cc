@@ -5,13 +5,16 @@
 
 #include <string>
 
+#include "tests/unit/ctl/reports/reports.h"
+
 namespace topod::ctl {
 namespace {
 
 TEST(MemberReport, IsNotReadFromARefusal) {
   MemberReport refused;
-  EXPECT_FALSE(read_srvr("srvr is not executed because it is not in the whitelist.\n", refused));
-  EXPECT_FALSE(read_mntr("", refused));
+  read_srvr("srvr is not executed because it is not in the whitelist.\n", refused);
+  read_mntr("", refused);
+  EXPECT_EQ(refused.status.ByteSizeLong(), 0U);
 }
 
 TEST(MemberReport, KnowsRolesWeightsAndGroups) {
@@ -20,18 +23,18 @@ TEST(MemberReport, KnowsRolesWeightsAndGroups) {
       "serverId=1\nserver.1=a:1:2:participant\nserver.2=[::1]:1:2:observer;[::1]:5\n"
       "group.1=1:2\nweight.1=3\nweight.2=0\n",
       report);
-  ASSERT_EQ(report.configured.size(), 2U);
-  EXPECT_EQ(report.configured[0].weight, 3U);
-  EXPECT_TRUE(report.configured[1].is_observer);
-  EXPECT_EQ(report.configured[1].peer_address, "[::1]:1");
-  EXPECT_EQ(report.configured[1].group, 1U);
+  ASSERT_EQ(report.members().size(), 2);
+  EXPECT_EQ(report.members()[0].weight(), 3U);
+  EXPECT_TRUE(report.members()[1].is_observer());
+  EXPECT_EQ(report.members()[1].peer_address(), "[::1]:1");
+  EXPECT_EQ(report.members()[1].group(), 1U);
 }
 
 TEST(MemberPlace, IsPublishedOrThePortOfWhoNamesIt) {
   MemberReport teller;
   const auto place = [&](const std::string& line) {
     read_conf("clientPort=2182\nserverId=1\nserver.2=" + line + "\n", teller);
-    const MemberPlace found = place_of(teller.configured.front(), teller);
+    const MemberPlace found = place_of(teller.members()[0], teller);
     return found.address + (found.is_guess ? " perhaps" : "");
   };
   EXPECT_EQ(place("h2:2888:3888:participant;c2:5"), "c2:5");
@@ -40,7 +43,7 @@ TEST(MemberPlace, IsPublishedOrThePortOfWhoNamesIt) {
   // As ZooKeeper has it.
   EXPECT_EQ(place("h2:2888:3888:participant;0.0.0.0:5"), "h2:5");
   EXPECT_EQ(place("h2:2888:3888:participant;5"), "h2:5");
-  EXPECT_EQ(place_of(ConfiguredMember(), teller).address, "");
+  EXPECT_EQ(place_of(status::Member(), teller).address, "");
 }
 
 TEST(MemberPlace, IsNotGuessedWhereMembersTellTheirAddresses) {
@@ -49,7 +52,7 @@ TEST(MemberPlace, IsNotGuessedWhereMembersTellTheirAddresses) {
     read_srvr("Peer 2: " + link + "\n", teller);
     read_conf("clientPort=2182\nserverId=1\nensembleId=0x1\n" + told + "server.2=h2:2888:3888\n",
               teller);
-    return place_of(teller.configured.front(), teller, is_for_tls).address;
+    return place_of(teller.members()[0], teller, is_for_tls).address;
   };
   const std::string both = "clientAddress.2=c2:5\nsecureClientAddress.2=s2:6\n";
   EXPECT_EQ(place(both, "linked", false), "c2:5");
@@ -64,14 +67,14 @@ TEST(MemberPlace, ForTlsIsThatOfTls) {
     teller = {};
     read_conf(more + "clientPort=2182\nserverId=1\nserver.2=h2:2888:3888:participant" + line + "\n",
               teller);
-    return place_of(teller.configured.front(), teller, true).address;
+    return place_of(teller.members()[0], teller, true).address;
   };
   EXPECT_EQ(place("", ";c2:5;s2:6"), "s2:6");
   EXPECT_EQ(place("", ";;s2:6"), "s2:6");
   EXPECT_EQ(place("secureClientPort=2281\n", ";c2:5"), "h2:2281");
   // One port for both.
   EXPECT_EQ(place("secureClientPort=-1\n", ";c2:5"), "c2:5");
-  EXPECT_EQ(place_of(teller.configured.front(), teller).address, "c2:5");
+  EXPECT_EQ(place_of(teller.members()[0], teller).address, "c2:5");
 }
 
 }  // namespace

@@ -1,0 +1,32 @@
+// The thresholds that doctor, the web UI and the alert rules share. A unit test holds
+// conf/prometheus/topod_alerts.yml to them. A threshold that only one check uses is in its file.
+#pragma once
+
+#include <cstdint>
+
+namespace topod::ctl::doctor {
+
+// Writes are slow if their mean, or a round trip to a quorum, takes longer.
+inline constexpr double kSlowWriteMs = 100;
+// A disk is slow if its fsyncs take longer on average.
+inline constexpr double kSlowFsyncMs = 50;
+// A server is starved if its event loop is due, but does not run, for this share of the time.
+inline constexpr int64_t kStarvedPercent = 25;
+
+// A disk is low below this share of its size, unless that is still plenty.
+inline constexpr int64_t kLowDiskPercent = 10;
+inline constexpr int64_t kPlentyOfDiskBytes = int64_t{20} << 30;
+// It is also low below this size, unless half of it is free.
+inline constexpr int64_t kLowDiskBytes = int64_t{2} << 30;
+inline constexpr int64_t kLowInodes = 100;
+
+// These are shares of the respective limits.
+inline constexpr int64_t kHighMemoryPercent = 75;
+inline constexpr int64_t kHighOpenFilesPercent = 80;
+
+inline constexpr int64_t kCertificateWarningDays = 30;
+
+// Vitess stops waiting for a lock after 45 s.
+inline constexpr int64_t kLongLockWaitMs = 30'000;
+
+}  // namespace topod::ctl::doctor
