@@ -25,7 +25,7 @@
 #include "storage/store.h"
 #include "tools/ctl/archive/temporary_files.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 

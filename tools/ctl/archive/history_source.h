@@ -7,7 +7,7 @@
 
 #include "tools/ctl/archive/replay.h"
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 
@@ -18,21 +18,26 @@ struct HistoryNeed {
   bool wants_latest = true;  // The user is warned if the latest writes may be missing.
 };
 
-// An empty `data_dir` means the servers that topoctl connects to. The source refers to `context`.
-[[nodiscard]] Result<HistorySource> open_history(Context& context, std::string data_dir,
+// An empty `data_dir` means the servers that topoctl connects to.
+[[nodiscard]] Result<HistorySource> open_history(const Target& target, std::string data_dir,
                                                  const HistoryNeed& need);
 
-// Lets the command's path select the ensemble whose history is read. Returns false if no cells are
-// known. Servers that give no session are no error, because the history can be read without one.
-[[nodiscard]] Result<bool> route_history(Context& context);
+struct HistoryTarget {
+  Target target;
+  bool knows_cells = false;
+};
+// Lets the command's path select the ensemble whose history is read, unless it is read offline.
+// Servers that give no session are no error, because the history can be read without one.
+[[nodiscard]] Result<HistoryTarget> route_history(const Target& target, bool is_offline);
 
 // The dataDir of the server that --topod-config names, or of the usual local server.
-[[nodiscard]] Result<std::string> local_data_dir(Context& context);
+[[nodiscard]] Result<std::string> local_data_dir(const Target& target);
 
 // Parses "0x16a1163b42899", or the same number as etcd's decimal revision.
 [[nodiscard]] std::optional<Zxid> parse_zxid(const std::string& text);
 // Parses the value of an option such as --at.
-[[nodiscard]] Result<HistoryPoint> point_of_option(Context& context, const std::string& data_dir,
-                                                   const char* option, const std::string& text);
+[[nodiscard]] Result<HistoryPoint> point_of_option(const Target& target,
+                                                   const std::string& data_dir, const char* option,
+                                                   const std::string& text);
 
 }  // namespace topod::ctl

@@ -26,9 +26,9 @@ Result<Past> read_backup(const std::string& file) {
   return Past{std::move(backup.tree), time.seconds * 1'000};
 }
 
-Result<Past> read_history(Context& context, const std::string& data_dir, HistoryPoint point,
+Result<Past> read_history(const Target& target, const std::string& data_dir, HistoryPoint point,
                           const PastScope& scope) {
-  const HistorySource source = TRY(open_history(context, data_dir, {point}));
+  const HistorySource source = TRY(open_history(target, data_dir, {point}));
   // The history reaches the end of the download, which may have taken long.
   if (point.now_ms) point.now_ms = wall_ms();
   auto past = replay_to(source, point, scope);
@@ -48,14 +48,21 @@ std::string as_of(const Past& past) {
 // ensemble which the command line selects. A zxid refers to that one, and gives the time for all.
 class PastEnsembles {
  public:
-  PastEnsembles(Context& context, PastOptions options, PastScope scope, Reads reads)
-      : context_(context), options_(std::move(options)), scope_(std::move(scope)), reads_(reads) {}
+  PastEnsembles(const Target& target, PastOptions options, PastScope scope, Reads reads)
+      : target_(target.in_past(
+            [this](const auto& cell, const auto& addresses) { return of(cell, addresses); })),
+        options_(std::move(options)),
+        scope_(std::move(scope)),
+        reads_(reads) {}
+
+  // Its sessions are the past trees.
+  [[nodiscard]] const Target& target() const { return target_; }
 
   Result<Znodes*> of(const std::string& cell, const std::string& addresses) {
     if (trees_.empty()) TRY(load_selected());
     if (!by_cell_.contains(cell)) {
       Znodes* const znodes =
-          TRY(has_only_files() ? find_in_files(cell) : download(cell, addresses));
+          TRY(options_.is_offline() ? find_in_files(cell) : download(cell, addresses));
       by_cell_[cell] = znodes;
     }
     if (reads_ == Reads::kTopology && !cell.empty()) TRY(check_not_moved(cell));
@@ -69,43 +76,40 @@ class PastEnsembles {
     std::string ensemble;  // its id, once that is needed
   };
 
-  [[nodiscard]] bool has_only_files() const {
-    return !options_.from.empty() || !options_.data_dir.empty();
-  }
-
   Znodes* add(Past past, const std::string& whose) {
-    context_.warn(whose + as_of(past));
+    target_.console().warn(whose + as_of(past));
     if (point_.is_time() && options_.from.empty()) past.time_ms = point_.time_ms;
     const auto shared = std::make_shared<Past>(std::move(past));
     return trees_.emplace_back(Tree{shared, znodes_of(shared), {}}).znodes.get();
   }
 
   Result<void> load_selected() {
-    selected_ = context_.options().cell;
+    selected_ = target_.cell();
     for (const std::string& file : options_.from) {
       Past past = TRY(read_backup(file));
       add(std::move(past), options_.from.size() > 1 ? file + ": " : "");
     }
     if (options_.from.empty()) {
-      point_ = TRY(point_of_option(context_, options_.data_dir, "--at", options_.at));
+      point_ = TRY(point_of_option(target_, options_.data_dir, "--at", options_.at));
       if (selects_deleted_cell()) selected_.clear();
-      Context present = context_.for_cell(selected_, "");
+      const Target present = target_.of_cell(selected_);
       Past past = TRY(read_history(present, options_.data_dir, point_, scope_));
       add(std::move(past), "");
       if (!point_.is_time()) point_ = {.time_ms = trees_.front().past->time_ms};
     }
-    if (reads_ == Reads::kTopology && has_only_files()) return {};
-    if (has_only_files() && !selected_.empty()) TRY(check_holds_cell());
+    if (reads_ == Reads::kTopology && options_.is_offline()) return {};
+    if (options_.is_offline() && !selected_.empty()) TRY(check_holds_cell());
     by_cell_[selected_] = trees_.front().znodes.get();
     return {};
   }
 
   // Whether --cell names a deleted cell. Only the global ensemble's history has its addresses.
   bool selects_deleted_cell() {
-    if (selected_.empty() || reads_ != Reads::kTopology || has_only_files() || !point_.is_time()) {
+    if (selected_.empty() || reads_ != Reads::kTopology || options_.is_offline() ||
+        !point_.is_time()) {
       return false;
     }
-    const auto listed = context_.for_cell(selected_, "").addresses();
+    const auto listed = target_.of_cell(selected_).addresses();
     return !listed && listed.error().code == ExitCode::kNotFound;
   }
 
@@ -137,7 +141,7 @@ class PastEnsembles {
   }
 
   Registry past_registry() {
-    const auto node = context_.global().and_then(
+    const auto node = target_.global().and_then(
         [](Znodes* global) { return global->get(std::string(kRegistryPath)); });
     return parse_registry(node ? node->bytes() : "");
   }
@@ -145,7 +149,7 @@ class PastEnsembles {
   // In a deployment, the registry says which ensemble serves a cell. Elsewhere its root does.
   Result<Znodes*> find_in_files(const std::string& cell) {
     const std::string root =
-        cell.empty() ? TRY(context_.root()) : TRY(context_.cell_address(cell)).root.value_or("/");
+        cell.empty() ? TRY(target_.root()) : TRY(target_.cell_address(cell)).root.value_or("/");
     const std::string ensemble = cell.empty() ? "" : past_registry()[cell].cluster;
     for (const Tree& tree : trees_) {
       const state::State& state = tree.past->tree.state;
@@ -167,24 +171,24 @@ class PastEnsembles {
   }
 
   // Empty if the servers do not report their id.
-  static std::string ensemble_id(Context& present) {
+  static std::string ensemble_id(const Target& present) {
     const auto znodes = present.znodes();
     return znodes ? cluster_id_of(**znodes, present.timeout_ms()) : "";
   }
 
   // A cell that has been deleted since is asked at its past addresses.
   Result<Znodes*> download(const std::string& cell, std::string addresses) {
-    Context now = context_.for_cell(cell, "");
+    const Target now = target_.of_cell(cell);
     const auto listed = now.addresses();
     if (!listed && addresses.empty()) {
       if (cell.empty() || !by_cell_.contains("")) return tl::unexpected(listed.error());
-      addresses = TRY(context_.cell_address(cell)).servers;
+      addresses = TRY(target_.cell_address(cell)).servers;
     }
-    Context present =
-        now.for_cell(cell, listed ? *listed : direct_servers(past_registry(), cell, addresses));
+    const Target present =
+        now.of_cell(cell, listed ? *listed : direct_servers(past_registry(), cell, addresses));
     TRY(present.znodes());
     if (trees_.front().ensemble.empty()) {
-      Context selected = now.for_cell(selected_, "");
+      const Target selected = now.of_cell(selected_);
       trees_.front().ensemble = ensemble_id(selected);
     }
     const std::string id = ensemble_id(present);
@@ -196,7 +200,7 @@ class PastEnsembles {
     return znodes;
   }
 
-  Context& context_;
+  const Target target_;
   const PastOptions options_;
   const PastScope scope_;
   const Reads reads_;
@@ -230,14 +234,14 @@ void add_past_options(CLI::App& app, PastOptions& options) {
       ->needs(at);
 }
 
-Result<Past> load_past(Context& context, const PastOptions& options, const PastScope& scope) {
+Result<Past> load_past(const Target& given, const PastOptions& options, const PastScope& scope) {
   HistoryPoint point;
-  if (options.from.empty() && options.data_dir.empty()) TRY(route_history(context));
+  const Target target = TRY(route_history(given, options.is_offline())).target;
   if (options.from.empty())
-    point = TRY(point_of_option(context, options.data_dir, "--at", options.at));
-  Past past = TRY(options.from.empty() ? read_history(context, options.data_dir, point, scope)
+    point = TRY(point_of_option(target, options.data_dir, "--at", options.at));
+  Past past = TRY(options.from.empty() ? read_history(target, options.data_dir, point, scope)
                                        : read_backup(options.from.front()));
-  context.warn(as_of(past));
+  target.console().warn(as_of(past));
   return past;
 }
 
@@ -267,20 +271,19 @@ std::function<Run(CLI::App&)> at_any_time(Reads reads, std::function<Run(CLI::Ap
           ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
           ->description("use the tree in this backup; repeat it for cells on other ensembles");
     }
-    return [reads, options, run, &app](Context& context) -> Result<int> {
-      if (!options->is_set()) return run(context);
-      if (options->from.empty() && options->data_dir.empty()) TRY(route_history(context));
+    return [reads, options, run, &app](const Target& target) -> Result<int> {
+      if (!options->is_set()) return run(target);
+      const Target reader =
+          target.with_connections(target.connections().without_sessions(Leniency::kStaleData));
+      const Target present = TRY(route_history(reader, options->is_offline())).target;
       PastScope scope;
       if (reads != Reads::kTopology && app.count("path") > 0) {
         scope.path = app.get_option("path")->results().front();
       }
       if (reads == Reads::kZnode) scope.depth = 0;
       if (reads == Reads::kChildren) scope.depth = 1;
-      const auto trees = std::make_shared<PastEnsembles>(context, *options, scope, reads);
-      context.read_past([trees](const std::string& cell, const std::string& addresses) {
-        return trees->of(cell, addresses);
-      });
-      return run(context);
+      PastEnsembles trees(present, *options, scope, reads);
+      return run(trees.target());
     };
   };
 }

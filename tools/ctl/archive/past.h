@@ -18,13 +18,14 @@ struct PastOptions {
   std::vector<std::string> from;  // backups; several only for a topology
   std::string data_dir;           // for `at`; empty for the servers that topoctl connects to
   [[nodiscard]] bool is_set() const { return !at.empty() || !from.empty(); }
+  [[nodiscard]] bool is_offline() const { return !from.empty() || !data_dir.empty(); }
 };
 
 // Declares --at and --from, and --data-dir unless the command has that option already.
 void add_past_options(CLI::App& app, PastOptions& options);
 
 // Prints the time and the zxid of the tree on standard error. `options.is_set()` must be true.
-[[nodiscard]] Result<Past> load_past(Context& context, const PastOptions& options,
+[[nodiscard]] Result<Past> load_past(const Target& target, const PastOptions& options,
                                      const PastScope& scope = {});
 
 // Answers reads from this tree, whatever its ACLs say.
@@ -33,7 +34,7 @@ void add_past_options(CLI::App& app, PastOptions& options);
 // The part of the past that a command reads: some levels of its path, or all ensembles.
 enum class Reads { kZnode, kChildren, kSubtree, kTopology };
 
-// Gives a reading command the options --at and --from. With one of them, its context returns past
+// Gives a reading command the options --at and --from. With one of them, its target returns past
 // trees, so the command itself needs to know nothing of them.
 [[nodiscard]] std::function<Run(CLI::App&)> at_any_time(Reads reads,
                                                         std::function<Run(CLI::App&)> configure);

@@ -23,7 +23,7 @@ struct LongestHistory {
 };
 
 // Unless `longest` is null, a history that begins too late is only noted there.
-Result<HistorySource> fetch_history(Context& context, const GatewayServer& server,
+Result<HistorySource> fetch_history(Console& console, const GatewayServer& server,
                                     const HistoryNeed& need, LongestHistory* longest,
                                     bool& is_final) {
   const auto files = std::make_shared<TemporaryFiles>();
@@ -57,7 +57,7 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
     is_final = !written && written.error().kind == Error::kNoSpace;
     TRY(written);
     received += bytes->size();
-    context.show_progress("downloading the history: " + size_text(received) + " of " +
+    console.show_progress("downloading the history: " + size_text(received) + " of " +
                           size_text(std::max(expected, received)));
     return {};
   };
@@ -93,16 +93,16 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
 
 }  // namespace
 
-Result<HistorySource> download_history(Context& context, const HistoryNeed& need) {
-  const std::string servers = TRY(context.addresses());
+Result<HistorySource> download_history(const Target& target, const HistoryNeed& need) {
+  const std::string servers = TRY(target.addresses());
   HistorySource source;
   const auto download = [&](const std::string& from, LongestHistory* longest) {
     const auto fetch = [&](const GatewayServer& server, const ClusterIdentity&,
                            bool& is_final) -> Result<void> {
-      source = TRY(fetch_history(context, server, need, longest, is_final));
+      source = TRY(fetch_history(target.console(), server, need, longest, is_final));
       return {};
     };
-    return download_from_any(context, from, "its history can be read on its own machine", fetch);
+    return download_from_any(target, from, "its history can be read on its own machine", fetch);
   };
   LongestHistory longest;
   const bool has_choice = servers.find(',') != std::string::npos && !need.continues;

@@ -8,6 +8,6 @@ namespace topod::ctl {
 
 // Asks the servers of the context in turn. If no history reaches back to the point, the result is
 // the longest one.
-[[nodiscard]] Result<HistorySource> download_history(Context& context, const HistoryNeed& need);
+[[nodiscard]] Result<HistorySource> download_history(const Target& target, const HistoryNeed& need);
 
 }  // namespace topod::ctl

@@ -1,4 +1,5 @@
 ctl_sources += files(
+  'console.cc',
   'files.cc',
   'finding.cc',
   'listeners.cc',

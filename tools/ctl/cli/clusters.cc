@@ -43,11 +43,11 @@ AddressSet published_addresses(Znodes& znodes) {
 
 }  // namespace
 
-Result<std::vector<Cluster>> find_clusters(Context& context) {
-  if (!context.options().cell.empty()) {
+Result<std::vector<Cluster>> find_clusters(const Target& target) {
+  if (!target.options().cell.empty()) {
     return failure(ExitCode::kUsage, "--cell excludes --cells: remove one of them");
   }
-  const Deployment& deployment = *TRY(context.deployment());
+  const Deployment& deployment = *TRY(target.deployment());
   if (deployment.identity.is_cell()) {
     return failure(ExitCode::kUsage,
                    "these are the servers of " + deployment.identity.full_name() +
@@ -55,9 +55,9 @@ Result<std::vector<Cluster>> find_clusters(Context& context) {
                        "member, or with an admin certificate and the global servers");
   }
   std::vector<Cluster> clusters;
-  std::vector<AddressSet> addresses = {address_set(TRY(context.global_addresses()))};
+  std::vector<AddressSet> addresses = {address_set(TRY(target.global_addresses()))};
   clusters.push_back(
-      {std::string(state::kGlobalName), {}, deployment.identity, false, context.for_cell("", "")});
+      {std::string(state::kGlobalName), {}, deployment.identity, false, target.of_cell("")});
   const auto add = [&](size_t known, const std::string& cell, const std::string& servers) {
     if (known == clusters.size()) {
       const ClusterIdentity identity = deployment.identity_of(cell);
@@ -65,7 +65,7 @@ Result<std::vector<Cluster>> find_clusters(Context& context) {
                           {},
                           identity,
                           identity.empty() && !deployment.identity.empty(),
-                          context.for_cell(cell, servers)});
+                          target.of_cell(cell, servers)});
       addresses.emplace_back();
     }
     if (known > 0) clusters[known].cells.push_back(cell);
@@ -77,11 +77,11 @@ Result<std::vector<Cluster>> find_clusters(Context& context) {
     add(static_cast<size_t>(same - clusters.begin()), cell, entry.servers);
   }
   if (deployment.is_cached) return clusters;
-  addresses.front().merge(published_addresses(*TRY(context.global())));
-  for (const auto& [cell, servers] : TRY(context.listed_cells())) {
+  addresses.front().merge(published_addresses(*TRY(target.global())));
+  for (const auto& [cell, servers] : TRY(target.listed_cells())) {
     if (deployment.cells.contains(cell)) continue;
     if (clusters.size() >= kClustersMax) {
-      context.warn(
+      target.console().warn(
           fmt::format("there are more than {} ensembles: cell {} and those after it are left out",
                       kClustersMax, cell));
       break;
@@ -95,8 +95,8 @@ Result<std::vector<Cluster>> find_clusters(Context& context) {
   return clusters;
 }
 
-std::string other_cells(Context& context) {
-  const auto clusters = find_clusters(context);
+std::string other_cells(const Target& target) {
+  const auto clusters = find_clusters(target);
   if (!clusters) return "";
   std::set<std::string> cells;
   for (const Cluster& cluster : *clusters) cells.insert(cluster.cells.begin(), cluster.cells.end());
@@ -110,14 +110,14 @@ std::string how_to_register(const std::string& deployment, const std::string& ce
       deployment, shell_word(cell));
 }
 
-int code_of_all(const Context& context, const std::vector<Cluster>& clusters,
+int code_of_all(Console& console, const std::vector<Cluster>& clusters,
                 const std::vector<int>& codes) {
   bool are_all_registered = true;
   for (const Cluster& cluster : clusters) {
     if (!cluster.is_unregistered) continue;
     are_all_registered = false;
     const std::string& deployment = clusters.front().identity.deployment;
-    context.warn("cell " + cluster.name + " is not part of deployment " + deployment + ": " +
+    console.warn("cell " + cluster.name + " is not part of deployment " + deployment + ": " +
                  how_to_register(deployment, cluster.name));
   }
   const auto all_are = [&](ExitCode code) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 
@@ -16,15 +16,15 @@ struct Cluster {
   std::vector<std::string> cells;
   ClusterIdentity identity;      // empty outside a deployment, and for an unregistered cell
   bool is_unregistered = false;  // it has a CellInfo in a deployment that does not list it
-  Context context;               // connects to this ensemble, and may be used on another thread
+  Target target;                 // It selects this ensemble, and may be used on another thread.
 };
 
 // The global ensemble, followed by each other ensemble that the registry or a CellInfo names.
-[[nodiscard]] Result<std::vector<Cluster>> find_clusters(Context& context);
+[[nodiscard]] Result<std::vector<Cluster>> find_clusters(const Target& target);
 
 // The cells that other ensembles than the global one serve, as "zone1, zone2". Empty if there are
 // none, or if they cannot be listed.
-[[nodiscard]] std::string other_cells(Context& context);
+[[nodiscard]] std::string other_cells(const Target& target);
 
 // What to do about an unregistered cell.
 [[nodiscard]] std::string how_to_register(const std::string& deployment, const std::string& cell);
@@ -46,7 +46,7 @@ template <class Task>
 
 // Combines the exit codes of the ensembles: 0 if all are 0, 3 if all are 3, and otherwise 7. Warns
 // of unregistered cells, which also give 7.
-[[nodiscard]] int code_of_all(const Context& context, const std::vector<Cluster>& clusters,
+[[nodiscard]] int code_of_all(Console& console, const std::vector<Cluster>& clusters,
                               const std::vector<int>& codes);
 
 }  // namespace topod::ctl

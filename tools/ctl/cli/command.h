@@ -11,13 +11,13 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 
 // The exit code of a command that did what it was asked: kOk, kFindings, or for `lock` whatever
 // its command ended with.
-using Run = std::function<Result<int>(Context&)>;
+using Run = std::function<Result<int>(const Target&)>;
 
 inline constexpr int kDone = static_cast<int>(ExitCode::kOk);
 inline constexpr int kFound = static_cast<int>(ExitCode::kFindings);
@@ -54,6 +54,8 @@ struct Traits {
   bool takes_cell = true;
   // The command prefers the local server's socket to the default context.
   bool needs_superuser = false;
+  // The command itself reports that the local server's configuration is invalid.
+  bool reports_config_error = false;
 };
 inline constexpr Traits kOnOnePath{.chroot = Traits::Chroot::kPrefixed};
 inline constexpr Traits kOnServers{.chroot = Traits::Chroot::kIgnored};
@@ -79,37 +81,31 @@ inline void declare_nothing(CLI::App& /*app*/, NoOptions& /*options*/) {}
 // For `configure`: makes the options, declares them, and binds them to what runs.
 template <class Options>
 [[nodiscard]] std::function<Run(CLI::App&)> with_options(void (*declare)(CLI::App&, Options&),
-                                                         Result<int> (*run)(Context&,
+                                                         Result<int> (*run)(const Target&,
                                                                             const Options&)) {
   return [=](CLI::App& app) -> Run {
     auto options = std::make_shared<Options>();
     declare(app, *options);
-    return [options, run](Context& context) { return run(context, *options); };
+    return [options, run](const Target& target) { return run(target, *options); };
   };
 }
 
 // The same for a command that writes nothing.
 template <class Options>
 [[nodiscard]] std::function<Run(CLI::App&)> reading(void (*declare)(CLI::App&, Options&),
-                                                    Result<int> (*run)(Context&, const Options&)) {
-  return [configure = with_options(declare, run)](CLI::App& app) -> Run {
-    return [bound = configure(app)](Context& context) {
-      context.connections().allow_read_only();
-      return bound(context);
-    };
-  };
-}
-
-// The same for one that shows the rest where it may not read everything.
-template <class Options>
-[[nodiscard]] std::function<Run(CLI::App&)> reading_with_gaps(void (*declare)(CLI::App&, Options&),
-                                                              Result<int> (*run)(Context&,
-                                                                                 const Options&)) {
-  return [configure = reading(declare, run)](CLI::App& app) -> Run {
-    return [bound = configure(app)](Context& context) -> Result<int> {
-      context.connections().leave_out_unreadable();
-      const Result<int> ended = bound(context);
-      return ended ? Result<int>(context.code_with_left_out(*ended)) : ended;
+                                                    Result<int> (*run)(const Target&,
+                                                                       const Options&),
+                                                    Leniency leniency = Leniency::kStaleData) {
+  return [configure = with_options(declare, run), leniency](CLI::App& app) -> Run {
+    return [bound = configure(app), leniency](const Target& given) -> Result<int> {
+      const Target target =
+          given.reads_past()
+              ? given
+              : given.with_connections(given.connections().without_sessions(leniency));
+      const int code = TRY(bound(target));
+      return leniency == Leniency::kGaps
+                 ? target.connections().code_with_gaps(code, target.console())
+                 : code;
     };
   };
 }

@@ -155,7 +155,7 @@ void CommandLine::add_global_options(CLI::App& app) {
   app.add_option("--servers", options_.servers,
                  "addresses or URLs, with an optional /chroot (default: 127.0.0.1:2181)")
       ->type_name("HOST:PORT,...");
-  app.add_option("--context", options_.sphere,
+  app.add_option("--context", options_.context,
                  "use this context (named deployment) from the configuration file")
       ->type_name("NAME");
   app.add_option("--cell", options_.cell,
@@ -249,31 +249,35 @@ int CommandLine::complain(const CLI::ParseError& error, const std::string& unkno
 }
 
 Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) {
-  const ConnectString target = TRY(parse_connect_string(options_.servers));
-  options_.servers = target.servers;
+  const ConnectString given = TRY(parse_connect_string(options_.servers));
+  options_.servers = given.servers;
   options_.is_timeout_explicit = app_->count("--request-timeout") > 0;
   options_.names_global = options_.cell == state::kGlobalName;
   if (options_.names_global) options_.cell.clear();
-  Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)),
-                  Connections(explain));
-  TRY(context.check_files());
+  options_.reports_config_error = bound.traits.reports_config_error;
+  TRY(check_named_files(options_));
   if ((!options_.cell.empty() || options_.names_global) && !bound.traits.takes_cell) {
     return failure(ExitCode::kUsage,
                    "`" + bound.name + "` does not connect to a cell: remove --cell");
   }
   const std::string useless = useless_option(*app_, *bound.app);
   if (!useless.empty()) return failure(ExitCode::kUsage, useless);
-  if (!target.chroot.empty() && !options_.cell.empty()) {
+  if (!given.chroot.empty() && !options_.cell.empty()) {
     return failure(ExitCode::kUsage, "--cell does not support a chroot in --servers: use --root");
   }
-  context.prefer_local_server(bound.traits.needs_superuser);
-  TRY(apply_chroot(target.chroot, *bound.app, bound.name, bound.traits));
+  const Console console(Output(format_named(options_.output), wants_colour(options_.colour)));
+  Target target = Target(options_, console, Connections(explain))
+                      .preferring_local_server(bound.traits.needs_superuser);
+  TRY(apply_chroot(given.chroot, *bound.app, bound.name, bound.traits));
+  if (given.needs_tls) TRY(target.must_have_tls());
+  // A command that takes several paths finds the ensemble of each one itself.
   const CLI::Option* path = bound.app->get_option_no_throw("path");
-  if (path != nullptr && !path->empty()) context.route_by(without_slash(path->results().front()));
-  if (target.needs_tls) TRY(context.must_have_tls());
-  Result<int> ended = bound.run(context);
-  context.out().flush();
-  if (ended && context.out().failed()) {
+  if (path != nullptr && !path->empty() && path->get_items_expected_max() == 1) {
+    target = target.of_path(without_slash(path->results().front()));
+  }
+  Result<int> ended = bound.run(target);
+  target.console().flush();
+  if (ended && target.console().failed()) {
     return failure(ExitCode::kFailed, "the output could not be written");
   }
   return ended;

@@ -9,7 +9,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 

@@ -116,9 +116,9 @@ _topoctl_paths() {
   for ((i = 0; i < ${#words[@]}; i++)); do
     case ${words[i]} in
       --tls-*=*) options+=("${words[i]}") ;;
-      --servers|--context|--sphere|--cell|--config|--topod-config|--auth-file|--tls-*)
+      --servers|--context|--context|--cell|--config|--topod-config|--auth-file|--tls-*)
         options+=("${words[i]}" "${words[i + 1]}") ;;
-      --servers=*|--context=*|--sphere=*|--cell=*|--config=*|--topod-config=*|--auth-file=*)
+      --servers=*|--context=*|--context=*|--cell=*|--config=*|--topod-config=*|--auth-file=*)
         options+=("${words[i]}") ;;
     esac
   done

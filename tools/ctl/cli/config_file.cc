@@ -16,7 +16,7 @@ tl::unexpected<Failure> wrong(const std::string& name, size_t line, const std::s
 Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& name) {
   const auto text = TRY(written_text(std::string(bytes), name));
   ConfigFile config;
-  Sphere* section = nullptr;
+  SavedContext* section = nullptr;
   size_t number = 0;
   for (const std::string& raw : split<std::string>(text, '\n')) {
     ++number;
@@ -25,11 +25,12 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
     if (line.starts_with('[')) {
       if (!line.ends_with(']'))
         return wrong(name, number, "expected a section header such as [name]");
-      const std::string sphere(trimmed(line.substr(1, line.size() - 2)));
-      if (sphere.empty()) return wrong(name, number, "expected a section header such as [name]");
-      if (config.spheres.contains(sphere)) return wrong(name, number, sphere + " is defined twice");
-      section = &config.spheres[sphere];
-      section->name = sphere;
+      const std::string context(trimmed(line.substr(1, line.size() - 2)));
+      if (context.empty()) return wrong(name, number, "expected a section header such as [name]");
+      if (config.contexts.contains(context))
+        return wrong(name, number, context + " is defined twice");
+      section = &config.contexts[context];
+      section->name = context;
       continue;
     }
     const size_t equals = line.find('=');
@@ -37,7 +38,7 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
     const std::string_view key = trimmed(line.substr(0, equals));
     const std::string value(trimmed(line.substr(equals + 1)));
     if (section == nullptr && key == "default") {
-      config.default_sphere = value;
+      config.default_context = value;
     } else if (section == nullptr) {
       return wrong(name, number, "only \"default\" is allowed before the first [name]");
     } else if (key == "servers") {
@@ -58,9 +59,9 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
                        "; valid keys are servers, root, auth-file, tls-ca, tls-cert and tls-key");
     }
   }
-  if (!config.default_sphere.empty() && !config.spheres.contains(config.default_sphere)) {
+  if (!config.default_context.empty() && !config.contexts.contains(config.default_context)) {
     return failure(ExitCode::kUsage,
-                   name + ": the default " + config.default_sphere + " is not defined");
+                   name + ": the default " + config.default_context + " is not defined");
   }
   return config;
 }

@@ -1,6 +1,5 @@
-// The configuration file of topoctl: named topospheres, each with the servers of its global
-// topology. Cells are not named here: their addresses stand in the global topology. Plain values;
-// errors name the line.
+// The configuration file of topoctl has named contexts, each with the servers of its global
+// topology. The addresses of the cells are in that topology. An error names its line.
 //
 //   default = production
 //
@@ -27,7 +26,7 @@
 
 namespace topod::ctl {
 
-struct Sphere {
+struct SavedContext {
   std::string name;  // empty: it stands in no file
   std::string servers;
   std::string root;  // of the global topology
@@ -37,8 +36,8 @@ struct Sphere {
 };
 
 struct ConfigFile {
-  std::string default_sphere;
-  std::map<std::string, Sphere> spheres;
+  std::string default_context;
+  std::map<std::string, SavedContext> contexts;
 };
 
 // `name` stands before the line number in errors.

@@ -29,20 +29,32 @@ std::function<std::unique_ptr<client::Login>(const std::string&)> login_of(const
 
 }  // namespace
 
-Connections Connections::without_sessions() const {
+Connections Connections::without_sessions(std::optional<Leniency> leniency) const {
   Connections copy(explain_);
-  copy.allows_read_only_ = allows_read_only_;
+  copy.leniency_ = leniency.value_or(std::min(leniency_, Leniency::kStaleData));
   copy.credentials_ = credentials_;
   copy.tls_ = tls_;
   return copy;
 }
 
-std::vector<std::string> Connections::left_out() const {
-  std::vector<std::string> paths;
+Result<std::unique_ptr<client::Client>> Connections::open(const client::Options& options,
+                                                          ExplainFailure explain) {
+  auto client = client::Client::connect(options);
+  if (client) return std::move(*client);
+  return tl::unexpected(explain == nullptr ? Failure(client.error())
+                                           : explain(client.error(), options));
+}
+
+int Connections::code_with_gaps(int code, const Console& console) const {
+  constexpr size_t kNamed = 10;
+  size_t count = 0;
   for (const auto& [addresses, znodes] : sessions_) {
-    paths.insert(paths.end(), znodes->left_out().begin(), znodes->left_out().end());
+    for (const std::string& path : znodes->left_out()) {
+      if (++count <= kNamed) console.warn(path + " was skipped: its ACL does not permit reading");
+    }
   }
-  return paths;
+  if (count > kNamed) console.warn("and " + std::to_string(count - kNamed) + " more");
+  return code == 0 && count > 0 ? static_cast<int>(ExitCode::kForbidden) : code;
 }
 
 Result<std::shared_ptr<client::Tls>> Connections::tls(const client::TlsFiles& files) {
@@ -75,33 +87,28 @@ Result<void> Connections::add_credentials(const std::string& auth_file, client::
 }
 
 Result<std::unique_ptr<client::Client>> Connections::open_session(client::Options options,
-                                                                  const Warn& warn) const {
-  options.allows_read_only = allows_read_only_;
-  auto client = client::Client::connect(options);
-  if (!client) return tl::unexpected(explain_(client.error(), options));
-  if (!(*client)->is_read_only()) return std::move(*client);
+                                                                  const Console& console) const {
+  options.allows_read_only = leniency_ != Leniency::kNone;
+  auto client = TRY(open(options, explain_));
+  if (!client->is_read_only()) return client;
   // Another server may have a quorum, and it would answer at once.
   constexpr int32_t kLookMs = 1'000;
   options.allows_read_only = false;
   client::Options look = options;
   look.call_timeout_ms = std::min(options.call_timeout_ms, kLookMs);
-  if (client::Client::connect(std::move(look))) {
-    client = client::Client::connect(std::move(options));
-    if (!client) return tl::unexpected(client.error());
-  } else {
-    warn((*client)->server().text() + " has no quorum and is read-only: its data may be stale");
-  }
-  return std::move(*client);
+  if (open(look)) return open(options);
+  console.warn(client->server().text() + " has no quorum and is read-only: its data may be stale");
+  return client;
 }
 
-Result<Znodes*> Connections::connect(const client::Options& options, const Warn& warn) {
+Result<Znodes*> Connections::connect(const client::Options& options, const Console& console) {
   if (sessions_.contains(options.servers)) return sessions_[options.servers].get();
-  auto client = TRY(open_session(options, warn));
+  auto client = TRY(open_session(options, console));
   const bool has_identity =
       options.has_identity() || is_known_by_certificate(*client, options.tls.get());
   std::unique_ptr<Znodes>& session = sessions_[options.servers];
   session = std::make_unique<Znodes>(options.servers, options.tls, has_identity, std::move(client));
-  if (leaves_out_) session->leave_out_unreadable();
+  if (leniency_ == Leniency::kGaps) session->leave_out_unreadable();
   return session.get();
 }
 

@@ -20,10 +20,10 @@ Result<void> accept_cost(const std::string& cost, bool yes) {
   return failure(ExitCode::kFailed, "nothing was changed");
 }
 
-Result<void> accept_or_tell(const Context& context, const std::string& cost, bool yes) {
+Result<void> accept_or_tell(Console& console, const std::string& cost, bool yes) {
   if (cost.empty()) return {};
   if (!yes && isatty(STDIN_FILENO) == 1) return accept_cost(cost, yes);
-  context.warn(cost);
+  console.warn(cost);
   return {};
 }
 

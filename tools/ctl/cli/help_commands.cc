@@ -20,10 +20,10 @@ void declare_completion(CLI::App& app, CompletionOptions& options) {
       ->check(CLI::IsMember({"bash", "zsh"}));
 }
 
-Result<int> run_completion(Context& context, const CompletionOptions& options) {
+Result<int> run_completion(const Target& target, const CompletionOptions& options) {
   const CommandLine line;
-  context.out().print_data(options.shell == "zsh" ? zsh_completion(line.app())
-                                                  : bash_completion(line.app()));
+  target.console().print_data(options.shell == "zsh" ? zsh_completion(line.app())
+                                                     : bash_completion(line.app()));
   return kDone;
 }
 
@@ -37,13 +37,13 @@ void declare_help(CLI::App& app, HelpOptions& options) {
       ->type_name("COMMAND");
 }
 
-Result<int> run_help(Context& context, const HelpOptions& options) {
+Result<int> run_help(const Target& target, const HelpOptions& options) {
   const CommandLine line;
   const CLI::App* app = &line.app();
   const std::string topic =
       options.command.size() == 1 ? HelpFormat().topic(*app, options.command[0]) : "";
   if (!topic.empty()) {
-    context.out().print_data(topic);
+    target.console().print_data(topic);
     return kDone;
   }
   std::string before;
@@ -54,7 +54,7 @@ Result<int> run_help(Context& context, const HelpOptions& options) {
     app = subcommand_named(*app, word);
     if (app == nullptr) return failure(ExitCode::kUsage, "there is no command " + word);
   }
-  context.out().print_data(app->help(before));
+  target.console().print_data(app->help(before));
   return kDone;
 }
 

@@ -47,8 +47,8 @@ void declare_acl_get(CLI::App& app, AclGetOptions& options) {
   app.add_flag("-r,--recursive", options.recursive, "include all descendants");
 }
 
-Result<int> run_acl_get(Context& context, const AclGetOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_acl_get(const Target& target, const AclGetOptions& options) {
+  const auto znodes = TRY(target.znodes());
   const auto all = TRY(protected_znodes(*znodes, options.path, options.recursive));
   Json json = Json::array();
   Table table({"PATH", "ACL"});
@@ -60,8 +60,8 @@ Result<int> run_acl_get(Context& context, const AclGetOptions& options) {
       masked_path = znode.path + ": " + mask_text(znode.acls);
     }
   }
-  context.out().print(table, json);
-  if (!masked_path.empty()) context.warn(masked_path);
+  target.console().print(table, json);
+  if (!masked_path.empty()) target.console().warn(masked_path);
   return kDone;
 }
 
@@ -109,18 +109,18 @@ void declare_acl_change(CLI::App& app, AclChangeOptions& options) {
                "do not ask, even if you could no longer change the ACL afterwards");
 }
 
-Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclChange>& changes,
+Result<int> change_acls(const Target& target, Znodes& znodes, const std::vector<AclChange>& changes,
                         const AclChangeOptions& options,
                         const std::vector<std::string>& users = {}) {
-  TRY(accept_or_tell(context, acl_change_cost(znodes, changes, users),
+  TRY(accept_or_tell(target.console(), acl_change_cost(znodes, changes, users),
                      options.yes || options.dry_run));
   if (options.dry_run) {
     Table table({"PATH", "WAS", "BECOMES"});
     for (const AclChange& change : changes) {
       table.add({change.path, list_text(change.was), list_text(change.becomes)});
     }
-    context.out().print(table, changes_json(changes, false));
-    if (changes.empty()) context.out().note("nothing would change");
+    target.console().print(table, changes_json(changes, false));
+    if (changes.empty()) target.console().note("nothing would change");
     return kDone;
   }
   std::vector<client::Request> requests;
@@ -144,7 +144,7 @@ Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclC
     return failure(why.code,
                    why.what + "; " + counted + "; run the same command again to continue");
   }
-  context.out().print_done(counted, changes_json(changes, true));
+  target.console().print_done(counted, changes_json(changes, true));
   return kDone;
 }
 
@@ -209,9 +209,9 @@ Result<Acls> wanted_acls(const AclSetOptions& options) {
   return acls;
 }
 
-Result<int> run_acl_set(Context& context, const AclSetOptions& options) {
+Result<int> run_acl_set(const Target& target, const AclSetOptions& options) {
   const auto acls = TRY(wanted_acls(options));
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   const auto all = TRY(protected_znodes(*znodes, options.path, options.recursive));
   std::vector<AclChange> changes;
   for (const Znode& znode : all) {
@@ -221,7 +221,7 @@ Result<int> run_acl_set(Context& context, const AclSetOptions& options) {
   std::vector<std::string> users;
   users.reserve(options.users.size());
   for (const std::string& text : options.users) users.push_back(text.substr(0, text.find(':')));
-  return change_acls(context, *znodes, changes, options.change, users);
+  return change_acls(target, *znodes, changes, options.change, users);
 }
 
 // ---- acl copy ----------------------------------------------------------------------------------
@@ -245,13 +245,13 @@ void declare_acl_copy(CLI::App& app, AclCopyOptions& options) {
   declare_acl_change(app, options.change);
 }
 
-Result<int> run_acl_copy(Context& context, const AclCopyOptions& options) {
+Result<int> run_acl_copy(const Target& target, const AclCopyOptions& options) {
   Exported wanted;
-  const auto source = TRY(find_source(context, options.from));
+  const auto source = TRY(find_source(target, options.from));
   if (source.kind == Source::Kind::kFile || options.recursive) {
-    wanted = TRY(read_source(context, source, true));
+    wanted = TRY(read_source(target, source, true));
   } else {
-    const auto znodes = TRY(connect(context, source));
+    const auto znodes = TRY(connect(target, source));
     auto acls = TRY(znodes->acls(source.path));
     wanted.root = source.path;
     wanted.nodes[""] = {.data = {}, .acls = std::move(acls.acls)};
@@ -259,7 +259,7 @@ Result<int> run_acl_copy(Context& context, const AclCopyOptions& options) {
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was done");
   }
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   const auto all = TRY(protected_znodes(*znodes, options.to, options.recursive));
   // What a file holds has paths of its own.
   const std::string& root = source.kind == Source::Kind::kFile ? wanted.root : options.to;
@@ -274,7 +274,7 @@ Result<int> run_acl_copy(Context& context, const AclCopyOptions& options) {
     if (same->second.acls == znode.acls) continue;
     changes.push_back({znode.path, znode.acls, same->second.acls, znode.stat.aversion});
   }
-  return change_acls(context, *znodes, changes, options.change);
+  return change_acls(target, *znodes, changes, options.change);
 }
 
 }  // namespace

@@ -43,18 +43,18 @@ Json long_json(const Znode& znode, const std::string& ensemble) {
   return json;
 }
 
-Result<int> run_ls(Context& context, const LsOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_ls(const Target& target, const LsOptions& options) {
+  const auto znodes = TRY(target.znodes());
   auto children = TRY(znodes->children(options.path));
   if (!options.is_long) {
     std::string lines;
     for (const std::string& name : children.names) lines += escaped_field(name) + "\n";
-    if (context.out().is_json()) {
-      context.out().print_json(children.names);
+    if (target.console().is_json()) {
+      target.console().print_json(children.names);
     } else {
-      context.out().print_data(lines);
+      target.console().print_data(lines);
     }
-    if (children.names.empty()) context.out().note(options.path + " has no children");
+    if (children.names.empty()) target.console().note(options.path + " has no children");
     return kDone;
   }
   std::vector<std::string> paths;
@@ -70,10 +70,10 @@ Result<int> run_ls(Context& context, const LsOptions& options) {
                std::to_string(stat.num_children), std::to_string(stat.version),
                time_text(stat.mtime_ms / 1000), value_kind(znode.path, znode.data),
                stat.ephemeral_owner == 0 ? "" : hex_number(stat.ephemeral_owner)});
-    json.push_back(long_json(znode, context.cell_ensemble()));
+    json.push_back(long_json(znode, target.cell_ensemble()));
   }
-  context.out().print(table, json);
-  if (children.names.empty()) context.out().note(options.path + " has no children");
+  target.console().print(table, json);
+  if (children.names.empty()) target.console().note(options.path + " has no children");
   return kDone;
 }
 
@@ -160,9 +160,9 @@ class TreePrinter {
   std::vector<JsonArrayStream> children_;  // the open arrays
 };
 
-Result<int> run_tree(Context& context, const TreeOptions& options) {
-  const auto znodes = TRY(context.znodes());
-  TreePrinter printer(context.out(), options.values);
+Result<int> run_tree(const Target& target, const TreeOptions& options) {
+  const auto znodes = TRY(target.znodes());
+  TreePrinter printer(target.console(), options.values);
   const auto enter = [&](const Znode& znode, const WalkPosition& position) -> Result<void> {
     printer.enter(znode, position);
     return {};
@@ -193,15 +193,15 @@ void declare_get(CLI::App& app, GetOptions& options) {
       ->excludes(raw);
 }
 
-Result<int> run_get(Context& context, const GetOptions& options) {
-  if (options.raw && context.out().is_json()) {
+Result<int> run_get(const Target& target, const GetOptions& options) {
+  if (options.raw && target.console().is_json()) {
     return failure(ExitCode::kUsage, "--raw writes bytes, not JSON: remove --raw or -o json");
   }
   const auto type = options.type.empty() ? std::nullopt : record_type_named(options.type);
   if (!options.type.empty() && !type) {
     return failure(ExitCode::kUsage, "there is no record type " + options.type);
   }
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   const auto node = TRY(znodes->get(options.path));
   // Records are known by their file's name.
   const std::string decoded_as = type ? join_path(options.path, *type) : options.path;
@@ -210,19 +210,19 @@ Result<int> run_get(Context& context, const GetOptions& options) {
     if (!record) return failure(ExitCode::kFailed, options.path + ": " + record.error());
   }
   if (options.raw) {
-    context.out().print_raw(node.bytes());
-  } else if (context.out().is_json()) {
+    target.console().print_raw(node.bytes());
+  } else if (target.console().is_json()) {
     Json json;
     json["path"] = options.path;
     add_value(json, decoded_as, node.data, true);
     json["stat"] = stat_json(node.stat);
-    add_ensemble(json, context.cell_ensemble());
-    context.out().print_json(json);
+    add_ensemble(json, target.cell_ensemble());
+    target.console().print_json(json);
   } else {
-    context.out().print_data(value_text(decoded_as, node.data));
+    target.console().print_data(value_text(decoded_as, node.data));
     if (node.bytes().empty()) {
-      context.out().note(options.path + " has no data" +
-                         (node.stat.num_children > 0 ? ", but children: see `topoctl ls`" : ""));
+      target.console().note(options.path + " has no data" +
+                            (node.stat.num_children > 0 ? ", but children: see `topoctl ls`" : ""));
     }
   }
   return kDone;
@@ -238,35 +238,35 @@ void declare_stat(CLI::App& app, PathOptions& options) {
   add_path_or_key(app, options.path)->required();
 }
 
-Result<int> run_stat(Context& context, const PathOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_stat(const Target& target, const PathOptions& options) {
+  const auto znodes = TRY(target.znodes());
   const auto acls = TRY(znodes->acls(options.path));
   Json json;
   json["path"] = options.path;
   json.update(stat_json(acls.stat));
   json["acl"] = acls_json(acls.acls);
   Table table({"FIELD", "VALUE"});
-  const std::string ensemble = context.cell_ensemble();
+  const std::string ensemble = target.cell_ensemble();
   for (const auto& [key, value] : json.items()) {
     if (key == "acl") continue;
     std::string text = value.is_string() ? value.get<std::string>() : value.dump();
-    if (key.ends_with("zxid") && context.out().is_for_person()) text += zxid_suffix(ensemble);
+    if (key.ends_with("zxid") && target.console().is_for_person()) text += zxid_suffix(ensemble);
     table.add({key, text});
   }
   for (const client::Acl& acl : acls.acls) table.add({"acl", acl_text(acl)});
   if (!ensemble.empty()) table.add({"ensemble", ensemble});
   add_ensemble(json, ensemble);
-  context.out().print(table, json);
+  target.console().print(table, json);
   if (const std::string trouble = mask_text(acls.acls); !trouble.empty()) {
-    context.warn(options.path + ": " + trouble);
+    target.console().warn(options.path + ": " + trouble);
   }
   return kDone;
 }
 
 // ---- edit --------------------------------------------------------------------------------------
 
-Result<int> run_edit(Context& context, const PathOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_edit(const Target& target, const PathOptions& options) {
+  const auto znodes = TRY(target.znodes());
   const auto node = TRY(znodes->get(options.path));
   Stat stat;
   const auto write = [&](const std::string& value) -> Result<void> {
@@ -275,11 +275,11 @@ Result<int> run_edit(Context& context, const PathOptions& options) {
   };
   const auto edited = TRY(edit_value(options.path, node.data, write));
   if (!edited) {
-    context.out().print_done(options.path + " was not changed",
-                             {{"path", options.path}, {"done", "nothing"}});
+    target.console().print_done(options.path + " was not changed",
+                                {{"path", options.path}, {"done", "nothing"}});
     return kDone;
   }
-  context.out().print_done(
+  target.console().print_done(
       options.path + " updated, version " + std::to_string(stat.version),
       {{"path", options.path}, {"done", "updated"}, {"version", stat.version}});
   return kDone;
@@ -364,21 +364,22 @@ Result<void> confirm_removal(Znodes& znodes, const std::string& path) {
                      false);
 }
 
-Result<int> run_rm(Context& context, const RmOptions& options) {
-  const auto znodes = TRY(context.znodes());
-  if (options.dry_run) return print_removal(context.out(), *znodes, options);
+Result<int> run_rm(const Target& target, const RmOptions& options) {
+  const auto znodes = TRY(target.znodes());
+  if (options.dry_run) return print_removal(target.console(), *znodes, options);
   if (options.recursive) {
     if (!options.yes && is_interactive()) TRY(confirm_removal(*znodes, options.path));
     const auto count = TRY(remove_subtree(*znodes, options.path));
-    context.out().print_done(options.path + " removed, " + std::to_string(count) + " znodes in all",
-                             {{"path", options.path}, {"done", "removed"}, {"znodes", count}});
+    target.console().print_done(
+        options.path + " removed, " + std::to_string(count) + " znodes in all",
+        {{"path", options.path}, {"done", "removed"}, {"znodes", count}});
     return kDone;
   }
   if (auto done = znodes->client().remove(options.path, options.version); !done) {
     return tl::unexpected(with_advice(done.error()));
   }
-  context.out().print_done(options.path + " removed",
-                           {{"path", options.path}, {"done", "removed"}, {"znodes", 1}});
+  target.console().print_done(options.path + " removed",
+                              {{"path", options.path}, {"done", "removed"}, {"znodes", 1}});
   return kDone;
 }
 
@@ -390,12 +391,12 @@ std::vector<Command> data_commands() {
        "topoctl ls /vitess/global\n"
        "topoctl ls -l /vitess/zone1/tablets\n"
        "topoctl --cell zone1 ls / -o json",
-       at_any_time(Reads::kChildren, reading_with_gaps(declare_ls, run_ls)), kOnOnePath},
+       at_any_time(Reads::kChildren, reading(declare_ls, run_ls, Leniency::kGaps)), kOnOnePath},
       {"tree", group::kReading, "show a znode and all its descendants", "",
        "topoctl tree /vitess\n"
        "topoctl tree --values --depth 3 /vitess/global/cells\n"
        "topoctl tree -o text / | grep locks",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_tree, run_tree)), kOnOnePath},
+       at_any_time(Reads::kSubtree, reading(declare_tree, run_tree, Leniency::kGaps)), kOnOnePath},
       {"get", group::kReading, "show the decoded data of a znode",
        "Vitess records are shown as JSON, with unknown fields listed by number under @unknown.\n"
        "Text is shown as text, and anything else in hex. On a terminal, unprintable characters "

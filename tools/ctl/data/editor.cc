@@ -11,7 +11,7 @@
 #include "tools/ctl/base/message.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/base/written_text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 

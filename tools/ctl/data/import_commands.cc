@@ -79,24 +79,26 @@ std::string plan_summary(const ImportPlan& plan, size_t counted_up) {
 }
 
 // What protects whatever does not bring its own access control list along.
-Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes,
-                        const std::string& target) {
-  const bool has_parent = TRY(znodes.is_there(std::string(parent_of(target))));
+Result<Acls> place_acls(Console& console, const Exported& wanted, Znodes& znodes,
+                        const std::string& destination) {
+  const bool has_parent = TRY(znodes.is_there(std::string(parent_of(destination))));
   const bool all_have_some = std::all_of(wanted.nodes.begin(), wanted.nodes.end(),
                                          [](const auto& one) { return one.second.has_acls; });
-  return has_parent && all_have_some ? znodes.own_acls() : inherited_acls(context, znodes, target);
+  return has_parent && all_have_some ? znodes.own_acls()
+                                     : inherited_acls(console, znodes, destination);
 }
 
 // An export that shares a znode with its target, or with the target's history, holds old values.
 // The values of another ensemble are current, as in a migration, and are not checked.
-Result<RestoreVerdict> guard_import(Context& context, const Source& target, const Exported& wanted,
-                                    bool is_own_past, ImportPlan& plan, bool force) {
+Result<RestoreVerdict> guard_import(const Target& target, const Source& destination,
+                                    const Exported& wanted, bool is_own_past, ImportPlan& plan,
+                                    bool force) {
   const auto is_record = [](const ImportStep& step) {
     return record_type_of(step.path).has_value();
   };
   if (!plan.conflicts.empty() || std::ranges::none_of(plan.steps, is_record))
     return RestoreVerdict();
-  Context own = TRY(context_of(context, target));
+  const Target own = TRY(target_of(target, destination));
   Ensembles ensembles(own);
   const GuardedPlan guarded{ensembles.selected(), &wanted, &plan};
   int64_t newest = 0;
@@ -106,11 +108,11 @@ Result<RestoreVerdict> guard_import(Context& context, const Source& target, cons
   return guard_records(ensembles, {guarded}, evidence, force);
 }
 
-void adapt_to_target(const Context& context, Exported& wanted, const std::string& target,
+void adapt_to_target(Console& console, Exported& wanted, const std::string& destination,
                      bool is_keeper) {
   std::erase_if(wanted.nodes, [&](const auto& node) {
-    const std::string path = path_below(target, node.first);
-    if (announces_keeper(path)) context.warn(skipped_announcement_text(path));
+    const std::string path = path_below(destination, node.first);
+    if (announces_keeper(path)) console.warn(skipped_announcement_text(path));
     return announces_keeper(path) || (is_keeper && path == kKeeperPath);
   });
   if (!is_keeper) return;
@@ -121,8 +123,9 @@ void adapt_to_target(const Context& context, Exported& wanted, const std::string
 }
 
 // Keeper accepts an ACL with a scheme that it does not know, and drops that entry.
-Result<void> check_stored_acls(Znodes& znodes, const Exported& wanted, const std::string& target) {
-  const Exported stored = TRY(read_target(znodes, target));
+Result<void> check_stored_acls(Znodes& znodes, const Exported& wanted,
+                               const std::string& destination) {
+  const Exported stored = TRY(read_target(znodes, destination));
   for (const auto& [relative, node] : stored.nodes) {
     const auto source = wanted.nodes.find(relative);
     if (source == wanted.nodes.end() || !source->second.has_acls || source->second.is_ephemeral ||
@@ -130,7 +133,7 @@ Result<void> check_stored_acls(Znodes& znodes, const Exported& wanted, const std
       continue;
     }
     return failure(ExitCode::kFindings,
-                   path_below(target, relative) +
+                   path_below(destination, relative) +
                        ": Keeper stored another ACL than the source has, because it lacks a "
                        "scheme. `topoctl diff` lists all such znodes");
   }
@@ -158,37 +161,38 @@ Json low_counters_json(const std::vector<CounterGoal>& low) {
 }
 
 // `source` is null for a file.
-Result<int> bring(Context& context, Exported wanted, const Znodes* source, const Source& place,
+Result<int> bring(const Target& target, Exported wanted, const Znodes* source, const Source& place,
                   const ImportCommandOptions& options) {
-  const std::string& target = place.path;
-  Znodes& znodes = *TRY(connect(context, place));
-  TRY(must_be_same_cluster(context, options.from, wanted.cluster, znodes, options.other_ensemble));
+  const std::string& destination = place.path;
+  Znodes& znodes = *TRY(connect(target, place));
+  TRY(must_be_same_cluster(target.console(), options.from, wanted.cluster, znodes,
+                           options.other_ensemble));
   const bool is_keeper = znodes.client().is_keeper();
-  adapt_to_target(context, wanted, target, is_keeper);
-  const auto there = TRY(read_target(znodes, target));
+  adapt_to_target(target.console(), wanted, destination, is_keeper);
+  const auto there = TRY(read_target(znodes, destination));
   make_leased_parents_directories(wanted, there, options.import.remove);
   if (wanted.is_from_etcd && options.import.remove) drop_mirrored_leases(wanted, there);
-  const auto above = TRY(place_acls(context, wanted, znodes, target));
+  const auto above = TRY(place_acls(target.console(), wanted, znodes, destination));
   take_acls_of_place(wanted, there, above);
-  ImportPlan plan = plan_import(wanted, there, target, options.import);
+  ImportPlan plan = plan_import(wanted, there, destination, options.import);
   const bool is_own_past = std::ranges::any_of(there.nodes, [&](const auto& now) {
     const auto then = wanted.nodes.find(now.first);
     return source == &znodes ||
            (then != wanted.nodes.end() && is_same_znode(then->second.stat, now.second.stat));
   });
-  const auto verdict = TRY(guard_import(context, place, wanted, is_own_past, plan, options.force));
+  const auto verdict = TRY(guard_import(target, place, wanted, is_own_past, plan, options.force));
   Json json = plan_json(plan, !options.dry_run);
   add_verdict(json, verdict);
   std::vector<CounterGoal> low;
   if (options.dry_run) {
-    low = TRY(predict_low_counters(context, znodes, plan.counts));
+    low = TRY(predict_low_counters(target.console(), znodes, plan.counts));
     json["lowCounts"] = low_counters_json(low);
-    context.out().print(plan_table(plan), json);
+    target.console().print(plan_table(plan), json);
   }
-  context.out().flush();
-  TRY(announce(context, verdict, options.force));
+  target.console().flush();
+  TRY(announce(target.console(), verdict, options.force));
   if (options.dry_run) {
-    for (const CounterGoal& goal : low) context.warn(goal.low_text());
+    for (const CounterGoal& goal : low) target.console().warn(goal.low_text());
     if (!plan.conflicts.empty()) return static_cast<int>(ExitCode::kConflict);
     return low.empty() ? kDone : static_cast<int>(ExitCode::kFindings);
   }
@@ -199,7 +203,7 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
                        plan.conflicts.front() +
                        "; nothing was done. See --dry-run and --overwrite");
   }
-  low = TRY(execute(context, znodes, plan, wanted, above,
+  low = TRY(execute(target, znodes, plan, wanted, above,
                     "Run the same command again to continue (import and copy need "
                     "--overwrite if they were setting ACLs)"));
   for (const ImportStep& step : plan.steps) {
@@ -209,8 +213,8 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
         !may_update_container(wanted.nodes.at(step.relative), there.nodes.at(step.relative))) {
       continue;
     }
-    const auto made = make_persistent(znodes, step.path, context.timeout_ms());
-    if (!made) context.warn(possible_container_text(step.path, made.error().what));
+    const auto made = make_persistent(znodes, step.path, target.timeout_ms());
+    if (!made) target.console().warn(possible_container_text(step.path, made.error().what));
   }
   json["lowCounts"] = low_counters_json(low);
   const Omissions omissions{.versions = other_versions(wanted, there, plan),
@@ -219,16 +223,16 @@ Result<int> bring(Context& context, Exported wanted, const Znodes* source, const
                             .loses_null = is_keeper,
                             .is_from_etcd = wanted.is_from_etcd};
   json["notCarriedOver"] = omissions.json();
-  context.out().print_done(target + ": " + plan_summary(plan, plan.counts.size() - low.size()),
-                           json);
-  context.out().note(omissions.text());
-  context.out().flush();
-  TRY(refuse_low_counters(context, low));
-  if (is_keeper) TRY(check_stored_acls(znodes, wanted, target));
+  target.console().print_done(
+      destination + ": " + plan_summary(plan, plan.counts.size() - low.size()), json);
+  target.console().note(omissions.text());
+  target.console().flush();
+  TRY(refuse_low_counters(target.console(), low));
+  if (is_keeper) TRY(check_stored_acls(znodes, wanted, destination));
   return kDone;
 }
 
-Result<int> run_import(Context& context, const ImportCommandOptions& options) {
+Result<int> run_import(const Target& target, const ImportCommandOptions& options) {
   auto wanted = TRY(read_export(options.from));
   if (!options.prefix.empty()) {
     const std::string prefix = without_slash(options.prefix);
@@ -243,39 +247,39 @@ Result<int> run_import(Context& context, const ImportCommandOptions& options) {
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
     return failure(ExitCode::kUsage, options.from + ": " + trouble + "; nothing was done");
   }
-  const std::string target = options.to.empty() ? wanted.root : options.to;
-  if (const std::string trouble = path_trouble(target); !trouble.empty()) {
+  const std::string destination = options.to.empty() ? wanted.root : options.to;
+  if (const std::string trouble = path_trouble(destination); !trouble.empty()) {
     return failure(ExitCode::kUsage, trouble);
   }
   for (const auto& [relative, node] : wanted.nodes) {
     const std::string trouble = node.is_ephemeral ? "" : hash_trouble(node.acls);
     if (trouble.empty()) continue;
-    context.warn(path_below(target, relative) + ": " + trouble);
+    target.console().warn(path_below(destination, relative) + ": " + trouble);
     break;  // one such entry stands in many lists
   }
-  return bring(context, std::move(wanted), nullptr, {Source::Kind::kHere, "", target}, options);
+  return bring(target, std::move(wanted), nullptr, {Source::Kind::kHere, "", destination}, options);
 }
 
-Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
-  const auto target = TRY(find_source(context, options.to));
-  if (target.kind == Source::Kind::kFile) {
+Result<int> run_copy(const Target& target, const ImportCommandOptions& options) {
+  const auto destination = TRY(find_source(target, options.to));
+  if (destination.kind == Source::Kind::kFile) {
     return failure(ExitCode::kUsage,
                    options.to + " is not a path on a server; to write a file, use export");
   }
-  if (const std::string trouble = path_trouble(target.path); !trouble.empty()) {
+  if (const std::string trouble = path_trouble(destination.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, trouble);
   }
-  const auto from = TRY(find_source(context, options.from));
-  TRY(check_cell(context, from, target));
+  const auto from = TRY(find_source(target, options.from));
+  TRY(check_cell(target, from, destination));
   if (options.fuzzy && from.kind == Source::Kind::kFile) {
     return failure(ExitCode::kUsage, options.from + " is a file and cannot change: remove --fuzzy");
   }
-  auto wanted = TRY(read_source(context, from, options.fuzzy));
+  auto wanted = TRY(read_source(target, from, options.fuzzy));
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was done");
   }
-  const Znodes* source = from.kind == Source::Kind::kFile ? nullptr : TRY(connect(context, from));
-  return bring(context, std::move(wanted), source, target, options);
+  const Znodes* source = from.kind == Source::Kind::kFile ? nullptr : TRY(connect(target, from));
+  return bring(target, std::move(wanted), source, destination, options);
 }
 
 }  // namespace

@@ -81,7 +81,7 @@ void declare_put(CLI::App& app, PutOptions& options) {
   }
 }
 
-Result<std::string> new_data(const Context& context, const PutOptions& options) {
+Result<std::string> new_data(Console& console, const PutOptions& options) {
   std::string bytes = options.value.value_or("");
   if (!options.file.empty()) {
     bytes = TRY(read_option_file(
@@ -92,11 +92,11 @@ Result<std::string> new_data(const Context& context, const PutOptions& options) 
       options.type.empty() ? record_type_of(options.path) : record_type_named(options.type);
   if (!is_record) {
     if (decoded_if_marked(bytes) != bytes) {
-      context.warn(options.path + " receives " + options.file +
+      console.warn(options.path + " receives " + options.file +
                    " unchanged, including its byte-order mark: save text as UTF-8 without one");
     }
     if (type && !decode_record(*type, bytes)) {
-      context.warn("Vitess cannot read this data in " + options.path +
+      console.warn("Vitess cannot read this data in " + options.path +
                    ": it expects an encoded record. Use --json to encode one from JSON");
     }
     return bytes;
@@ -143,13 +143,13 @@ bool is_protected_so(Znodes& znodes, const std::string& path, const Acls& acls) 
 }
 
 // Before anything is written.
-Result<void> accept_list(const Context& context, Znodes& znodes, const std::string& path,
+Result<void> accept_list(Console& console, Znodes& znodes, const std::string& path,
                          const Acls& acls, bool yes) {
   if (acls.empty()) return {};
   const auto present = znodes.client().acls(path);
   if (!present || present->acls == acls) return {};
   const std::string lost = lockout(present->acls, acls, own_ids(znodes.client()));
-  return accept_or_tell(context, lost.empty() ? "" : path + ": " + lost, yes);
+  return accept_or_tell(console, lost.empty() ? "" : path + ": " + lost, yes);
 }
 
 Result<Stat> protect_znode(Znodes& znodes, const std::string& path, const Acls& acls) {
@@ -190,18 +190,18 @@ Result<Stat> update_znode(Znodes& znodes, const std::string& path, const std::st
   return stat;
 }
 
-Result<int> run_put(Context& context, const PutOptions& options) {
+Result<int> run_put(const Target& target, const PutOptions& options) {
   if (!options.path.starts_with('/')) {
     return failure(ExitCode::kUsage, "a path must start with /: " + options.path);
   }
-  const auto data = TRY(new_data(context, options));
+  const auto data = TRY(new_data(target.console(), options));
   const auto create = TRY(create_options(options));
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   const std::string path = options.sequential ? options.path : without_slash(options.path);
   const bool only_create = options.create || options.sequential;
   const bool only_update = options.update || options.version != kAnyVersion;
   if (!only_create) {
-    TRY(accept_list(context, *znodes, path, create.acls, options.yes));
+    TRY(accept_list(target.console(), *znodes, path, create.acls, options.yes));
     // Who names a list and no data means the list alone.
     const bool only_protects = !create.acls.empty() && !options.value && options.file.empty() &&
                                options.version == kAnyVersion;
@@ -211,21 +211,23 @@ Result<int> run_put(Context& context, const PutOptions& options) {
     if (stat || only_update || stat.error().code != ExitCode::kNotFound) {
       if (!stat) return tl::unexpected(stat.error());
       if (!options.mode.empty() || options.ttl_ms > 0) {
-        context.warn(
+        target.console().warn(
             path +
             " already existed and keeps its type: --mode and --ttl apply only to new znodes");
       }
-      context.out().print_done(path + " updated, version " + std::to_string(stat->version),
-                               {{"path", path}, {"done", "updated"}, {"version", stat->version}});
+      target.console().print_done(
+          path + " updated, version " + std::to_string(stat->version),
+          {{"path", path}, {"done", "updated"}, {"version", stat->version}});
       return kDone;
     }
   }
   const AclFrom from = !create.acls.empty()           ? AclFrom::kOptions
                        : record_type_of(options.path) ? AclFrom::kAboveForFile
                                                       : AclFrom::kAbove;
-  const auto created = TRY(create_with_parents(context, *znodes, path, data, create, from));
-  context.out().print_done(created.path + " created",
-                           {{"path", created.path}, {"done", "created"}, {"version", 0}});
+  const auto created =
+      TRY(create_with_parents(target.console(), *znodes, path, data, create, from));
+  target.console().print_done(created.path + " created",
+                              {{"path", created.path}, {"done", "created"}, {"version", 0}});
   return kDone;
 }
 

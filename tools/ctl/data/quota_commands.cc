@@ -88,8 +88,8 @@ Bound bound_at(const MemberReport& member) {
 }
 
 // Says on standard error whom hard quotas do not bind.
-Bound check_enforcement(Context& context) {
-  const auto servers = find_servers(context);
+Bound check_enforcement(const Target& target) {
+  const auto servers = find_servers(target);
   if (!servers) return Bound::kUnknown;
   std::map<Bound, std::vector<std::string>> members;
   for (const MemberReport& member : ask_members(servers->addresses, servers->asking)) {
@@ -98,12 +98,12 @@ Bound check_enforcement(Context& context) {
   if (members.empty()) return Bound::kUnknown;
   const auto& [weakest, names] = *members.begin();
   if (weakest == Bound::kUnknown) {
-    context.warn(fmt::format(
+    target.console().warn(fmt::format(
         "hard quotas may not be enforced, because the settings of {} are unknown. ZooKeeper and "
         "topod before 0.4.0 enforce them only with enforceQuota=true",
         fmt::join(names, ", ")));
   } else if (weakest == Bound::kConfined) {
-    context.warn(fmt::format(
+    target.console().warn(fmt::format(
         "hard quotas are enforced only for clients from `topoctl client NAME --prefix`. To enforce "
         "them for all clients, set enforceQuota=true on {} and restart",
         members.size() == 1 ? "every member" : fmt::to_string(fmt::join(names, ", "))));
@@ -125,11 +125,10 @@ Cell limit_cell(int64_t soft, int64_t hard, int64_t used, bool as_size) {
           limit >= 0 && used > limit ? Colour::kWarning : Colour::kNone};
 }
 
-void print_quotas(Context& context, const std::vector<ListedQuota>& quotas) {
-  const Bound bound = std::ranges::any_of(quotas, &ListedQuota::is_hard)
-                          ? check_enforcement(context)
-                          : Bound::kUnknown;
-  const bool as_size = context.out().is_for_person();
+void print_quotas(const Target& target, const std::vector<ListedQuota>& quotas) {
+  const Bound bound = std::ranges::any_of(quotas, &ListedQuota::is_hard) ? check_enforcement(target)
+                                                                         : Bound::kUnknown;
+  const bool as_size = target.console().is_for_person();
   const auto or_null = [](int64_t amount) { return amount < 0 ? Json() : Json(amount); };
   Table table({"PATH", "ZNODES", "ZNODE LIMIT", "BYTES", "BYTE LIMIT", "ENFORCED FOR"});
   table.right(1).right(2).right(3).right(4);
@@ -153,7 +152,7 @@ void print_quotas(Context& context, const std::vector<ListedQuota>& quotas) {
                     {"softByteLimit", or_null(limits.bytes)},
                     {"enforcedFor", enforced}});
   }
-  context.out().print(table, json);
+  target.console().print(table, json);
 }
 
 // ---- quota list --------------------------------------------------------------------------------
@@ -166,11 +165,11 @@ void declare_quota_list(CLI::App& app, QuotaPathOptions& options) {
   add_path(app, options.path)->description("show only the quotas that concern this subtree");
 }
 
-Result<int> run_quota_list(Context& context, const QuotaPathOptions& options) {
-  Znodes& znodes = *TRY(context.znodes());
+Result<int> run_quota_list(const Target& target, const QuotaPathOptions& options) {
+  Znodes& znodes = *TRY(target.znodes());
   const auto quotas = TRY(read_quotas_around(znodes, options.path));
-  print_quotas(context, quotas);
-  if (quotas.empty()) context.out().note("there are no quotas in " + options.path);
+  print_quotas(target, quotas);
+  if (quotas.empty()) target.console().note("there are no quotas in " + options.path);
   return kDone;
 }
 
@@ -226,13 +225,13 @@ QuotaLimits with_limits(QuotaLimits limits, const QuotaSetOptions& options) {
   return limits;
 }
 
-Result<int> run_quota_set(Context& context, const QuotaSetOptions& options) {
+Result<int> run_quota_set(const Target& target, const QuotaSetOptions& options) {
   if (!options.znodes && !options.bytes) {
     return failure(ExitCode::kUsage, "no limit was given: add --znodes, --bytes or both");
   }
   const std::string& path = options.path;
   TRY(must_take_quota(path));
-  Znodes& znodes = *TRY(context.znodes());
+  Znodes& znodes = *TRY(target.znodes());
   const auto around = TRY(read_quotas_around(znodes, path));
   // ZooKeeper's own command refuses this too, because a znode counts for only one quota.
   if (!around.empty() && std::ranges::count(around, path, &ListedQuota::path) == 0) {
@@ -252,18 +251,19 @@ Result<int> run_quota_set(Context& context, const QuotaSetOptions& options) {
   if (before) {
     TRY(znodes.set(limits_path(path), text, before->stat.version));
   } else {
-    TRY(create_with_parents(context, znodes, limits_path(path), text, {}, AclFrom::kAbove));
+    TRY(create_with_parents(target.console(), znodes, limits_path(path), text, {},
+                            AclFrom::kAbove));
   }
   // The server fills in the usage.
   if (!TRY(znodes.exists(stats_path(path)))) {
-    TRY(create_with_parents(context, znodes, stats_path(path), state::format_quota_usage({}), {},
-                            AclFrom::kAbove));
+    TRY(create_with_parents(target.console(), znodes, stats_path(path),
+                            state::format_quota_usage({}), {}, AclFrom::kAbove));
   }
   auto quotas = TRY(read_quotas(znodes, path));
   std::erase_if(quotas, [&](const ListedQuota& one) { return one.path != path; });
-  print_quotas(context, quotas);
+  print_quotas(target, quotas);
   if (!TRY(znodes.is_there(path))) {
-    context.out().note(path + " does not exist yet. The quota applies once it is created.");
+    target.console().note(path + " does not exist yet. The quota applies once it is created.");
   }
   return kDone;
 }
@@ -274,10 +274,10 @@ void declare_quota_remove(CLI::App& app, QuotaPathOptions& options) {
   add_path(app, options.path)->required();
 }
 
-Result<int> run_quota_remove(Context& context, const QuotaPathOptions& options) {
+Result<int> run_quota_remove(const Target& target, const QuotaPathOptions& options) {
   const std::string& path = options.path;
   TRY(must_take_quota(path));
-  Znodes& znodes = *TRY(context.znodes());
+  Znodes& znodes = *TRY(target.znodes());
   TRY(znodes.sync());
   if (!TRY(znodes.exists(limits_path(path)))) {
     return failure(ExitCode::kNotFound, path + " has no quota: topoctl quota list shows all");
@@ -289,7 +289,7 @@ Result<int> run_quota_remove(Context& context, const QuotaPathOptions& options) 
   while (empty != "/" && znodes.remove(quota_directory(empty), kAnyVersion)) {
     empty.resize(parent_of(empty).size());
   }
-  context.out().print_done("removed the quota on " + path, {{"path", path}});
+  target.console().print_done("removed the quota on " + path, {{"path", path}});
   return kDone;
 }
 

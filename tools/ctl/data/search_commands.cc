@@ -103,10 +103,10 @@ class Filter {
   std::optional<int64_t> session_;
 };
 
-Result<int> run_find(Context& context, const FindOptions& options) {
+Result<int> run_find(const Target& target, const FindOptions& options) {
   const auto filter = TRY(Filter::of(options));
-  const auto znodes = TRY(context.znodes());
-  Output& out = context.out();
+  const auto znodes = TRY(target.znodes());
+  Output& out = target.console();
   JsonArrayStream json(0);
   bool is_found = false;
   const auto print = [&](const Znode& znode, const WalkPosition&) -> Result<void> {
@@ -114,7 +114,7 @@ Result<int> run_find(Context& context, const FindOptions& options) {
     is_found = true;
     if (out.is_json()) {
       Json found = {{"path", znode.path}, {"stat", stat_json(znode.stat)}};
-      add_ensemble(found, context.cell_ensemble());
+      add_ensemble(found, target.cell_ensemble());
       out.print_json_text(json.element(found));
     } else {
       out.print_data(escaped_field(znode.path) + "\n");
@@ -124,8 +124,8 @@ Result<int> run_find(Context& context, const FindOptions& options) {
   TRY(walk_subtree(*znodes, options.path, {.with_data = filter.needs_data()}, {.enter = print}));
   if (out.is_json()) out.print_json_text(json.end() + "\n");
   if (is_found) return kDone;
-  const bool is_above_roots = is_below(kDefaultRoot, options.path) && !context.reads_past();
-  const std::string cells = is_above_roots ? other_cells(context) : "";
+  const bool is_above_roots = is_below(kDefaultRoot, options.path) && !target.reads_past();
+  const std::string cells = is_above_roots ? other_cells(target) : "";
   out.note("nothing in " + options.path + " matches" +
            (cells.empty() ? "" : "; these cells were not searched: " + cells));
   return kDone;
@@ -221,10 +221,10 @@ void print_usage_table(Output& out, const std::string& root, const std::deque<Us
   for (const Usage& usage : lines) print(columns_of(usage), root + usage.path, Colour::kNone);
 }
 
-Result<int> run_du(Context& context, const DuOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_du(const Target& target, const DuOptions& options) {
+  const auto znodes = TRY(target.znodes());
   const auto lines = TRY(usage_of(*znodes, options));
-  Output& out = context.out();
+  Output& out = target.console();
   switch (out.format()) {
     case Format::kTable: print_usage_table(out, options.path, lines); break;
     case Format::kText:
@@ -256,12 +256,12 @@ std::vector<Command> search_commands() {
        "topoctl find / --ephemeral\n"
        "topoctl find / --larger 100000\n"
        "topoctl find /vitess --name '*-0000000100' --changed-within 60",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_find, run_find)), kOnOnePath},
+       at_any_time(Reads::kSubtree, reading(declare_find, run_find, Leniency::kGaps)), kOnOnePath},
       {"du", group::kReading, "show the size of subtrees",
        "Counts znode data only. Names, ACLs and server overhead are not included.",
        "topoctl du /\n"
        "topoctl du --depth 10 --top 20 /vitess",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_du, run_du)), kOnOnePath},
+       at_any_time(Reads::kSubtree, reading(declare_du, run_du, Leniency::kGaps)), kOnOnePath},
   };
 }
 

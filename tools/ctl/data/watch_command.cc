@@ -53,20 +53,20 @@ Colour colour_of(EventType type) {
 }
 
 // One change, with what the znode holds now: several changes may be shown with the last value.
-Result<void> show_change(Context& context, Znodes& znodes, const client::WatchNews& news) {
+Result<void> show_change(const Target& target, Znodes& znodes, const client::WatchNews& news) {
   const bool has_value =
       news.type == EventType::kNodeCreated || news.type == EventType::kNodeDataChanged;
   std::optional<Node> node;
   if (has_value) node = TRY(znodes.get_if_there(news.path));
   const int64_t at_ms = wall_ms();
-  Output& out = context.out();
+  Output& out = target.console();
   if (out.is_json()) {
     Json json;
     json["time"] = time_text_ms(at_ms);
     json["event"] = verb_of(news.type);
     json["path"] = news.path;
     if (news.zxid.value() > 0) json["zxid"] = hex_number(news.zxid.value());
-    add_ensemble(json, context.cell_ensemble());
+    add_ensemble(json, target.cell_ensemble());
     if (node) {
       add_value(json, news.path, node->data, true);
       json["version"] = node->stat.version;
@@ -87,8 +87,8 @@ Result<void> show_change(Context& context, Znodes& znodes, const client::WatchNe
   return {};
 }
 
-void show_interruption(Context& context, const std::string& path, Zxid since) {
-  Output& out = context.out();
+void show_interruption(const Target& target, const std::string& path, Zxid since) {
+  Output& out = target.console();
   const std::string at = time_text_ms(wall_ms());
   if (out.is_json()) {
     Json json;
@@ -96,7 +96,7 @@ void show_interruption(Context& context, const std::string& path, Zxid since) {
     json["event"] = "interrupted";
     json["path"] = path;
     json["since"] = hex_number(since.value());
-    add_ensemble(json, context.cell_ensemble());
+    add_ensemble(json, target.cell_ensemble());
     out.print_json_line(json);
   } else if (out.format() == Format::kText) {
     out.print_data(at + "\tinterrupted\t" + escaped_field(path) + "\t\n");
@@ -104,14 +104,14 @@ void show_interruption(Context& context, const std::string& path, Zxid since) {
     out.print_coloured_line({at + "  ", Cell("interrupted", Colour::kBad),
                              "  " + path +
                                  "  the connection was lost for a while: znodes changed since " +
-                                 hex_number(since.value()) + zxid_suffix(context.cell_ensemble()) +
+                                 hex_number(since.value()) + zxid_suffix(target.cell_ensemble()) +
                                  " follow, but deletions were missed"});
   }
   out.flush();
 }
 
 // What has changed since then, as far as it still shows. The number of changes.
-Result<int64_t> show_missed(Context& context, Znodes& znodes, const WatchOptions& options,
+Result<int64_t> show_missed(const Target& target, Znodes& znodes, const WatchOptions& options,
                             Zxid since) {
   const auto all = znodes.walk(options.path, {.depth = options.recursive ? 1'000'000 : 0});
   if (!all && all.error().code == ExitCode::kNotFound) return 0;
@@ -122,21 +122,21 @@ Result<int64_t> show_missed(Context& context, Znodes& znodes, const WatchOptions
     const bool is_new = Zxid(znode.stat.czxid) > since;
     if (changed <= since) continue;
     const EventType type = is_new ? EventType::kNodeCreated : EventType::kNodeDataChanged;
-    TRY(show_change(context, znodes, {type, znode.path, changed}));
+    TRY(show_change(target, znodes, {type, znode.path, changed}));
     ++shown;
   }
   return shown;
 }
 
-Result<int> run_watch(Context& context, const WatchOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_watch(const Target& target, const WatchOptions& options) {
+  const auto znodes = TRY(target.znodes());
   client::Client& client = znodes->client();
   const HeldSignals signals;
   const auto interruption = Interruption::observe(client);
   TRY(client.add_watch(options.path, options.recursive));
-  if (context.out().format() == Format::kTable) {
-    context.out().print_coloured_line({Cell("watching " + options.path, Colour::kDim)});
-    context.out().flush();
+  if (target.console().format() == Format::kTable) {
+    target.console().print_coloured_line({Cell("watching " + options.path, Colour::kDim)});
+    target.console().flush();
   }
   const int64_t end_ms = options.timeout_s > 0 ? client::monotonic_ms() +
                                                      static_cast<int64_t>(options.timeout_s * 1000)
@@ -159,11 +159,11 @@ Result<int> run_watch(Context& context, const WatchOptions& options) {
     }
     if (const auto since = interruption->over()) {
       interruption->forget();
-      show_interruption(context, options.path, *since);
-      shown += TRY(show_missed(context, *znodes, options, *since));
+      show_interruption(target, options.path, *since);
+      shown += TRY(show_missed(target, *znodes, options, *since));
     }
     if (!news) continue;
-    TRY(show_change(context, *znodes, *news));
+    TRY(show_change(target, *znodes, *news));
     ++shown;
   }
   return kDone;

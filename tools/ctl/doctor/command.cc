@@ -114,9 +114,9 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
   options.servers = report.endpoint();
   options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);
   options.tls = servers.tls;
-  auto client = client::Client::connect(std::move(options));
+  auto client = Connections::open(options);
   if (!client) {
-    report.agreement_error = client.error().text();
+    report.agreement_error = client.error().what;
     return;
   }
   // No ACL denies this read.
@@ -153,20 +153,20 @@ void measure(std::vector<MemberReport>& reports, const Servers& servers) {
   if (std::any_of(reports.begin(), reports.end(), is_far)) at_all(measure_flushes);
 }
 
-int tell(Context& context, const DoctorOptions& options, std::vector<Finding> findings) {
+int tell(Console& console, const DoctorOptions& options, std::vector<Finding> findings) {
   if (options.quiet) {
     std::erase_if(findings, [](const Finding& finding) {
       return finding.severity >= Finding::Severity::kNote;
     });
   }
-  print_findings(context.out(), findings);
+  print_findings(console, findings);
   return any_trouble(findings) ? kFound : kDone;
 }
 
 // A server that refuses its configuration exits before it opens its flight recorder.
-void explain_by_config(const Context& context, const DoctorOptions& options,
+void explain_by_config(const Target& target, const DoctorOptions& options,
                        std::vector<Finding>& findings) {
-  const std::string& named = context.options().topod_config;
+  const std::string& named = target.options().topod_config;
   const auto local = find_local_server(named.empty() ? usual_topod_config() : named);
   if (!local || !*local || (*local)->config_error.empty()) return;
   const config::Config& settings = *(*local)->settings;
@@ -187,27 +187,28 @@ void explain_by_config(const Context& context, const DoctorOptions& options,
 }
 
 // The findings that need an operator's credentials.
-std::vector<Finding> ask_as_superuser(Context& context, const LocalServer* local,
+std::vector<Finding> ask_as_superuser(const Target& target, const LocalServer* local,
                                       const std::vector<MemberReport>& reports) {
   const auto own = std::ranges::find_if(
       reports, [](const MemberReport& one) { return !one.socket.empty() && one.has_leader(); });
-  std::vector<Finding> findings = ending_clients(context, reports);
+  std::vector<Finding> findings = ending_clients(target, reports);
   if (own == reports.end() || local == nullptr) return findings;
-  for (Finding& finding : unfinished_rekey(context, *local, *own)) {
+  for (Finding& finding : unfinished_rekey(target, *local, *own)) {
     findings.push_back(std::move(finding));
   }
   return findings;
 }
 
 // Adds the locks that need an operator. The tree is only searched if the members report one.
-void add_abandoned_locks(Context& context, const Owners& owners, std::vector<Finding>& findings) {
+void add_abandoned_locks(const Target& target, const Owners& owners,
+                         std::vector<Finding>& findings) {
   const auto is_fine = [&](const auto& owner) { return owners.trouble_of(owner.first).empty(); };
   if (std::ranges::all_of(owners.by_session, is_fine)) return;
-  const auto queues = context.znodes().and_then([](Znodes* znodes) {
+  const auto queues = target.znodes().and_then([](Znodes* znodes) {
     znodes->leave_out_unreadable();
     return read_queues(*znodes, "/");
   });
-  if (!queues) return context.warn("the locks cannot be read: " + queues.error().what);
+  if (!queues) return target.console().warn("the locks cannot be read: " + queues.error().what);
   for (const Queue& queue : *queues) {
     const Contender& holder = queue.holders.front();
     const std::string why = owners.trouble_of(holder.session);
@@ -215,23 +216,22 @@ void add_abandoned_locks(Context& context, const Owners& owners, std::vector<Fin
     std::erase_if(findings, [&](const Finding& one) {
       return one.kind == Cause::kLockWait && one.where == queue.path;
     });
-    findings.push_back(
-        doctor::finding_of(Cause::kLockAbandoned, queue.named,
-                           {{"holder", holder_text(holder)},
-                            {"why", why},
-                            {"remedy", how_to_break(queue, context.options().cell)}}));
+    findings.push_back(doctor::finding_of(Cause::kLockAbandoned, queue.named,
+                                          {{"holder", holder_text(holder)},
+                                           {"why", why},
+                                           {"remedy", how_to_break(queue, target.cell())}}));
   }
 }
 
-Result<int> judge_files(Context& context, const DoctorOptions& options) {
-  if (!context.options().cell.empty()) {
+Result<int> judge_files(const Target& target, const DoctorOptions& options) {
+  if (!target.cell().empty()) {
     return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
   }
   const auto records = TRY(doctor::load_records(options.records));
   const Span span = TRY(parse_span(options.when, doctor::end_of(records)));
   std::vector<Finding> findings = doctor::diagnose(records, {}, span, false);
-  explain_by_config(context, options, findings);
-  return tell(context, options, std::move(findings));
+  explain_by_config(target, options, findings);
+  return tell(target.console(), options, std::move(findings));
 }
 
 struct Checkup {
@@ -242,10 +242,9 @@ struct Checkup {
   bool takes_sessions = false;
 };
 
-Result<Checkup> examine(Context& context, const DoctorOptions& options) {
+Result<Checkup> examine(const Target& target, const DoctorOptions& options) {
   Span span = TRY(parse_span(options.when, wall_ms()));
-  context.hide_config_error();
-  const auto servers = TRY(find_servers(context));
+  const auto servers = TRY(find_servers(target));
   const LocalServer* local = servers.asking.local;
   const auto have_rejoined = [](const auto& latest) { return why_not_rejoined(latest).empty(); };
   auto reports = poll_members(servers, options.wait_s, have_rejoined);
@@ -269,44 +268,44 @@ Result<Checkup> examine(Context& context, const DoctorOptions& options) {
   } else {
     reports.clear();
   }
-  const std::vector<Finding> of_superuser = ask_as_superuser(context, local, reports);
-  std::vector<Finding> findings =
-      doctor::diagnose(records, reports, span, context.options().cell.empty());
+  const std::vector<Finding> of_superuser = ask_as_superuser(target, local, reports);
+  std::vector<Finding> findings = doctor::diagnose(records, reports, span, target.cell().empty());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
   if (takes_sessions)
-    add_abandoned_locks(context, ask_owners(reports, servers.asking, false), findings);
+    add_abandoned_locks(target, ask_owners(reports, servers.asking, false), findings);
   if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));
   return Checkup{std::move(findings), std::move(reports), missing, is_unreachable, takes_sessions};
 }
 
 // Prints the findings, and returns the exit code.
-int conclude(Context& context, const DoctorOptions& options, Checkup all) {
+int conclude(const Target& target, const DoctorOptions& options, Checkup all) {
   if (options.covers_proxies()) {
-    std::ranges::move(doctor::examine_proxies(context, all.reports),
+    std::ranges::move(doctor::examine_proxies(target, all.reports),
                       std::back_inserter(all.findings));
   }
   const bool has_problem =
       std::ranges::count(all.findings, Finding::Severity::kProblem, &Finding::severity) > 0;
-  int code = tell(context, options, std::move(all.findings));
+  int code = tell(target.console(), options, std::move(all.findings));
   if (options.wait_s >= 0) {
     // A warning, such as that versions differ during an upgrade, must not end a rolling restart.
     code = has_problem || !all.missing.empty() ? kFound : kDone;
-    if (!all.missing.empty()) context.warn("not all members have rejoined: " + all.missing);
+    if (!all.missing.empty())
+      target.console().warn("not all members have rejoined: " + all.missing);
   }
   return all.is_unreachable ? static_cast<int>(ExitCode::kUnreachable) : code;
 }
 
 // The findings of `topoctl validate`. Those of the `down` cells have been reported already.
-std::vector<Finding> examine_topology(Context& context, const std::set<std::string>& down) {
-  const auto topology = read_topology(context, {.down = down});
+std::vector<Finding> examine_topology(const Target& target, const std::set<std::string>& down) {
+  const auto topology = read_topology(target, {.down = down});
   if (!topology && topology.error().code == ExitCode::kNotFound) {
     // Only a deployment with cells is certain to have had a topology.
-    const auto deployment = context.deployment();
+    const auto deployment = target.deployment();
     if (!deployment || (*deployment)->cells.empty()) return {};
   }
   std::vector<Finding> found;
   if (topology) {
-    found = validate_topology(context, *topology);
+    found = validate_topology(target, *topology);
   } else {
     found.push_back({Finding::Severity::kWarning, "the topology",
                      "it cannot be read: " + topology.error().what,
@@ -347,10 +346,10 @@ std::vector<Finding> findings_of_cluster(const Cluster& cluster, const std::stri
   return findings;
 }
 
-Result<int> examine_all(Context& context, const DoctorOptions& options) {
-  auto clusters = TRY(find_clusters(context));
+Result<int> examine_all(const Target& target, const DoctorOptions& options) {
+  auto clusters = TRY(find_clusters(target));
   const auto examined =
-      for_each_cluster(clusters, [&](Cluster& one) { return examine(one.context, options); });
+      for_each_cluster(clusters, [&](Cluster& one) { return examine(one.target, options); });
   Checkup all;
   all.is_unreachable = true;
   std::vector<doctor::ClusterReports> registered;
@@ -374,7 +373,7 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
   std::vector<Finding> of_all = doctor::compare_clusters(registered);
   if (const auto& global = examined.front();
       global && global->takes_sessions && !global->reports.empty()) {
-    std::ranges::move(examine_topology(context, down), std::back_inserter(of_all));
+    std::ranges::move(examine_topology(target, down), std::back_inserter(of_all));
   }
   std::erase_if(all.findings, [&](const Finding& good) {
     return good.kind == Cause::kGoodEnsemble &&
@@ -383,7 +382,7 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
            });
   });
   std::ranges::move(of_all, std::back_inserter(all.findings));
-  return conclude(context, options, std::move(all));
+  return conclude(target, options, std::move(all));
 }
 
 int list_findings(Output& out) {
@@ -404,32 +403,31 @@ int list_findings(Output& out) {
   return kDone;
 }
 
-Result<int> run_doctor(Context& context, const DoctorOptions& options) {
-  if (options.lists) return list_findings(context.out());
-  if (!options.records.empty()) return judge_files(context, options);
+Result<int> run_doctor(const Target& target, const DoctorOptions& options) {
+  if (options.lists) return list_findings(target.console());
+  if (!options.records.empty()) return judge_files(target, options);
   TRY(parse_span(options.when, wall_ms()));
-  context.hide_config_error();
   if (options.covers_proxies()) {
-    if (auto findings = doctor::examine_proxies_alone(context)) {
-      return tell(context, options, std::move(*findings));
+    if (auto findings = doctor::examine_proxies_alone(target)) {
+      return tell(target.console(), options, std::move(*findings));
     }
   }
   if (options.cells) {
-    auto code = examine_all(context, options);
+    auto code = examine_all(target, options);
     if (code || code.error().code != ExitCode::kUnreachable) return code;
-    context.warn("the cells cannot be listed, so only the global servers are examined: " +
-                 code.error().what);
-    Checkup global = TRY(examine(context, options));
-    const int of_global = conclude(context, options, std::move(global));
+    target.console().warn("the cells cannot be listed, so only the global servers are examined: " +
+                          code.error().what);
+    Checkup global = TRY(examine(target, options));
+    const int of_global = conclude(target, options, std::move(global));
     return of_global == kDone ? kFound : of_global;
   }
-  Checkup examined = TRY(examine(context, options));
-  const std::string cells = examined.takes_sessions ? other_cells(context) : "";
+  Checkup examined = TRY(examine(target, options));
+  const std::string cells = examined.takes_sessions ? other_cells(target) : "";
   if (!cells.empty()) {
     examined.findings.push_back(
         doctor::finding_of(Cause::kCellsUnchecked, "cells", {{"cells", cells}}));
   }
-  return conclude(context, options, std::move(examined));
+  return conclude(target, options, std::move(examined));
 }
 
 // ---- record ------------------------------------------------------------------------------------
@@ -444,10 +442,10 @@ void declare_record(CLI::App& app, RecordOptions& options) {
       ->type_name("TIME");
 }
 
-Result<int> run_record(Context& context, const RecordOptions& options) {
+Result<int> run_record(const Target& target, const RecordOptions& options) {
   int64_t since_ms = 0;
   if (!options.since.empty()) since_ms = TRY(parse_moment(options.since, wall_ms()));
-  const auto servers = TRY(find_servers(context));
+  const auto servers = TRY(find_servers(target));
   const auto reports = ask_members(servers.addresses, servers.asking);
   const std::string text = doctor::ask_past(reports, since_ms, servers.asking);
   bool is_told = false;
@@ -455,10 +453,11 @@ Result<int> run_record(Context& context, const RecordOptions& options) {
     is_told = is_told || record.is_told;
     if (record.is_told) continue;
     const std::string why = record.silent + record.untold;
-    context.warn(record.address + ": " + (why.empty() ? "the server has no flight recorder" : why));
+    target.console().warn(record.address + ": " +
+                          (why.empty() ? "the server has no flight recorder" : why));
   }
   if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
-  context.out().print_json_text(text);
+  target.console().print_json_text(text);
   return is_told ? kDone : static_cast<int>(ExitCode::kFailed);
 }
 
@@ -487,7 +486,7 @@ Command doctor_command() {
       "topoctl doctor --between 02:50 03:20\n"
       "topoctl doctor --record /var/lib/topod --since -2h",
       with_options(declare_doctor, run_doctor),
-      kOnServers};
+      {.chroot = Traits::Chroot::kIgnored, .reports_config_error = true}};
 }
 
 Command record_command() {

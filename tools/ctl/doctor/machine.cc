@@ -137,9 +137,9 @@ bool answers_at_own_address(const MemberReport& report, const Asking& asking) {
          ask_member(address->front(), asking, UpTo::kState).runs;
 }
 
-Finding unchecked(const char* check, const client::Error& error) {
+Finding unchecked(const char* check, const Failure& error) {
   return doctor::finding_of(Cause::kServerUnaskedCheck, kEnsemble,
-                            {{"check", check}, {"why", error.text()}});
+                            {{"check", check}, {"why", error.what}});
 }
 
 }  // namespace
@@ -166,12 +166,12 @@ void examine_machine(const LocalServer& local, const Asking& asking, MemberRepor
   }
 }
 
-std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
+std::vector<Finding> unfinished_rekey(const Target& target, const LocalServer& local,
                                       const MemberReport& report) {
-  auto options = context.session_options();
+  auto options = target.session_options();
   if (!options) return {};
   options->call_timeout_ms = std::min(options->call_timeout_ms, kSuperReadTimeoutMs);
-  const auto session = client::Client::connect(*options);
+  const auto session = Connections::open(*options);
   if (!session) return {unchecked("the last rekey", session.error())};
   const auto steps = (*session)->get(kRekeyStepsPath);
   if (!steps && steps.error().is(ErrorCode::kNoNode)) return {};
@@ -203,7 +203,8 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
   return {finding};
 }
 
-std::vector<Finding> ending_clients(Context& context, const std::vector<MemberReport>& reports) {
+std::vector<Finding> ending_clients(const Target& target,
+                                    const std::vector<MemberReport>& reports) {
   std::map<std::string, status::Metrics::Presented> earliest;
   for (const MemberReport& report : reports) {
     for (const auto& one : report.metrics().presented()) {
@@ -225,12 +226,16 @@ std::vector<Finding> ending_clients(Context& context, const std::vector<MemberRe
     return !one.socket.empty() && one.has_leader();
   };
   if (std::ranges::none_of(reports, is_own)) return findings;
-  auto options = context.session_options();
+  auto options = target.session_options();
   if (!options) return findings;
   // A server without a quorum has been told of already.
   options->call_timeout_ms = std::min(options->call_timeout_ms, kSuperReadTimeoutMs);
-  const auto node = client::Client::connect(*options).and_then(
-      [](const auto& session) { return session->get(join::kClientsPath); });
+  const auto session = Connections::open(*options);
+  if (!session) {
+    findings.push_back(unchecked("the issued certificates", session.error()));
+    return findings;
+  }
+  const auto node = (*session)->get(join::kClientsPath);
   if (!node && !node.error().is(ErrorCode::kNoNode)) {
     findings.push_back(unchecked("the issued certificates", node.error()));
   }

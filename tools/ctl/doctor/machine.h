@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/ctl/base/finding.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/reports/fetch.h"
 
 namespace topod::ctl {
@@ -18,12 +18,12 @@ namespace topod::ctl {
 void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report);
 
 // A rekey that waits for members, or whose old CA is still trusted.
-[[nodiscard]] std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
+[[nodiscard]] std::vector<Finding> unfinished_rekey(const Target& target, const LocalServer& local,
                                                     const MemberReport& report);
 
 // Reports the clients whose certificates expire soon: those that connected clients present, and on
 // a member's machine also the newest ones in the client list.
-[[nodiscard]] std::vector<Finding> ending_clients(Context& context,
+[[nodiscard]] std::vector<Finding> ending_clients(const Target& target,
                                                   const std::vector<MemberReport>& reports);
 
 }  // namespace topod::ctl

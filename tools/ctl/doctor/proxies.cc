@@ -149,24 +149,21 @@ void examine_proxy(const std::string& socket, int64_t timeout_ms, std::vector<Fi
 }
 
 bool names_an_ensemble(const GlobalOptions& options) {
-  return !(options.servers + options.sphere + options.cell + options.topod_config +
-           environment_value("TOPOCTL_SERVERS") + environment_value("TOPOCTL_CONTEXT") +
-           environment_value("TOPOCTL_SPHERE"))
-              .empty();
+  return names_servers(options) || !(options.cell + options.topod_config).empty();
 }
 
 }  // namespace
 
-std::optional<std::vector<Finding>> examine_proxies_alone(Context& context) {
-  if (names_an_ensemble(context.options())) return std::nullopt;
+std::optional<std::vector<Finding>> examine_proxies_alone(const Target& target) {
+  if (names_an_ensemble(target.options())) return std::nullopt;
   const ProxySearch found = find_proxies();
   if (found.sockets.empty() && !found.is_unit_hidden && !found.is_unit_missing) return std::nullopt;
-  if (context.sphere_name() != std::string() || context.local_server() != nullptr) {
+  if (target.context_name() != std::string() || target.local_server() != nullptr) {
     return std::nullopt;
   }
-  if (!ask_member({"127.0.0.1"}, {context.short_timeout_ms()}, UpTo::kState).is_closed())
+  if (!ask_member({"127.0.0.1"}, {target.short_timeout_ms()}, UpTo::kState).is_closed())
     return std::nullopt;
-  std::vector<Finding> findings = examine_proxies(context, {});
+  std::vector<Finding> findings = examine_proxies(target, {});
   if (found.is_unit_hidden) {
     findings.push_back(
         finding_of(Cause::kServerUnaskedProxy, kProxyUnit,
@@ -175,14 +172,14 @@ std::optional<std::vector<Finding>> examine_proxies_alone(Context& context) {
   return findings;
 }
 
-std::vector<Finding> examine_proxies(const Context& context,
+std::vector<Finding> examine_proxies(const Target& target,
                                      const std::vector<MemberReport>& members) {
-  const bool takes_all = !names_an_ensemble(context.options());
+  const bool takes_all = !names_an_ensemble(target.options());
   const ProxySearch found = find_proxies();
   std::vector<Finding> findings;
   for (const std::string& socket : found.sockets) {
     if (takes_all || proxy_knows_any(socket, members)) {
-      examine_proxy(socket, context.timeout_ms(), findings);
+      examine_proxy(socket, target.timeout_ms(), findings);
     }
   }
   if (takes_all && found.is_unit_missing) {

@@ -7,7 +7,7 @@
 
 #include "server/config/config.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl::doctor {
 

@@ -106,7 +106,7 @@ UndoRequest DeploymentUndo::request_in(const std::string& ensemble, ChangeFilter
            is_placeholder(name->type, record_in(name->type, &now), record_in(name->type, &deleted));
   };
   return {std::move(filter), std::move(ranges), options_.skips_changed, may_replace,
-          zxid_suffix(ensemble == ensembles_.selected() ? ensembles_.context().cell_ensemble()
+          zxid_suffix(ensemble == ensembles_.selected() ? ensembles_.target().cell_ensemble()
                                                         : ensemble)};
 }
 
@@ -176,7 +176,7 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
 Result<void> DeploymentUndo::read_part(const std::string& ensemble, UndoRequest request) {
   TRY(ensembles_.znodes(ensemble));
   // The whole global topology is read, because a workflow may have written only other records.
-  const std::string root = TRY(ensembles_.context().root());
+  const std::string root = TRY(ensembles_.target().root());
   const ChangeFilter scope =
       is_below(request.filter.path, root) ? ChangeFilter{root, true} : request.filter;
   Targets targets(*this, ensemble, std::move(request));
@@ -261,7 +261,7 @@ Result<void> DeploymentUndo::execute(DeploymentPlan& plan, const std::string& ag
   std::set<std::string> finished;
   for (DeploymentPlan::Part& part : plan.parts) {
     Znodes& znodes = *TRY(ensembles_.znodes(part.ensemble));
-    auto done = execute_rollback(ensembles_.context(), znodes, part, again);
+    auto done = execute_rollback(ensembles_.target(), znodes, part, again);
     part.is_done = done.has_value();
     if (done) {
       finished.insert(part.ensemble);

@@ -52,7 +52,7 @@ RecordEvidence read_evidence(Ensembles& ensembles, const GuardedPlan& plan, Zxid
     sink.old_stats[step.path] = plan.wanted->nodes.at(step.relative).stat;
   }
   if (root.empty() || since == Zxid()) return {};
-  const auto last = read_changes(ensembles.context(), data_dir, {root, true}, {since}, sink)
+  const auto last = read_changes(ensembles.target(), data_dir, {root, true}, {since}, sink)
                         .value_or(std::nullopt);
   sink.evidence.has_history = sink.is_complete && last && since <= last->tree.state.applied;
   return sink.evidence;

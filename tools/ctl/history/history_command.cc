@@ -65,8 +65,8 @@ class MergedBound {
 
  private:
   Result<int64_t> time_of_write() {
-    Context context = ensembles_.context_of(home_);
-    const HistorySource source = TRY(open_history(context, "", {point_}));
+    const Target target = ensembles_.target_of(home_);
+    const HistorySource source = TRY(open_history(target, "", {point_}));
     const Past past = TRY(replay_to(source, point_, {"/", 0}));
     return past.time_ms;
   }
@@ -77,14 +77,14 @@ class MergedBound {
   int64_t time_ms_ = 0;
 };
 
-Result<HistoryRange> range_of(Context& context, const HistoryOptions& options,
+Result<HistoryRange> range_of(const Target& target, const HistoryOptions& options,
                               bool are_zxids_comparable) {
   HistoryRange range;
   auto& [since, until] = range;
   if (!options.since.empty())
-    since = TRY(point_of_option(context, options.data_dir, "--since", options.since));
+    since = TRY(point_of_option(target, options.data_dir, "--since", options.since));
   if (options.until.empty()) return range;
-  const auto last = point_of_option(context, options.data_dir, "--until", options.until);
+  const auto last = point_of_option(target, options.data_dir, "--until", options.until);
   // After an age, a time of day means its last occurrence, as long as that lies in the range.
   const bool takes_next =
       since.is_time() && !(since.now_ms && last && last->time_ms >= since.time_ms);
@@ -144,16 +144,16 @@ class Exclusions {
 // Prints the changes of one ensemble as they are replayed, or those of several as events.
 class HistoryPrinter final : public ChangeSink {
  public:
-  HistoryPrinter(Context& context, const HistoryOptions& options)
-      : context_(context), out_(context.out()), options_(options) {}
+  HistoryPrinter(const Target& target, const HistoryOptions& options)
+      : target_(target), out_(target.console()), options_(options) {}
 
   // The name of the ensemble is empty if it is the only one.
-  Result<void> read(Context& context, const std::string& ensemble, HistoryRange range) {
+  Result<void> read(const Target& target, const std::string& ensemble, HistoryRange range) {
     ensemble_ = ensemble;
-    home_ = ensemble.empty() && options_.data_dir.empty() ? context.cell_ensemble() : ensemble;
+    home_ = ensemble.empty() && options_.data_dir.empty() ? target.cell_ensemble() : ensemble;
     until_ = range.until;
     is_past_until_ = is_after_gap_ = false;
-    TRY(read_changes(context, options_.data_dir, options_.filter, range.since, *this));
+    TRY(read_changes(target, options_.data_dir, options_.filter, range.since, *this));
     return {};
   }
 
@@ -167,8 +167,8 @@ class HistoryPrinter final : public ChangeSink {
       const auto read_one = [&]() -> Result<void> {
         const HistoryRange own{TRY(since.in(name)), TRY(until.in(name))};
         merger.begin(name, ensembles.clock_offset_ms(name));
-        Context context = ensembles.context_of(name);
-        return read(context, name, own);
+        const Target target = ensembles.target_of(name);
+        return read(target, name, own);
       };
       if (const auto done = read_one(); !done) missing.emplace(name, done.error());
     }
@@ -184,8 +184,8 @@ class HistoryPrinter final : public ChangeSink {
   }
 
   void begins_late(int64_t time_ms, Zxid zxid) override {
-    context_.warn(label() + "the history begins at " + point_text(time_ms, zxid) +
-                  zxid_suffix(home_));
+    target_.console().warn(label() + "the history begins at " + point_text(time_ms, zxid) +
+                           zxid_suffix(home_));
   }
   void changed(const PastChange& change) override {
     // The listed changes must be all that match in their range, or its undo would take others
@@ -195,9 +195,10 @@ class HistoryPrinter final : public ChangeSink {
     is_past_until_ = is_past_until_ || (is_later && matches);
     if (matches && is_past_until_ && !is_later && !std::exchange(has_warned_of_step_, true)) {
       out_.flush();
-      context_.warn("a server's clock was stepped, so later changes have earlier times, such as " +
-                    point_text(change.time_ms, change.zxid) + zxid_suffix(home_) +
-                    ". To list them, give --until a zxid");
+      target_.console().warn(
+          "a server's clock was stepped, so later changes have earlier times, such as " +
+          point_text(change.time_ms, change.zxid) + zxid_suffix(home_) +
+          ". To list them, give --until a zxid");
     }
     if (is_past_until_ || !matches)
       return excluded_.add(options_.filter, change, is_later || matches);
@@ -246,19 +247,19 @@ class HistoryPrinter final : public ChangeSink {
       out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", reason}}));
     }
     out_.flush();
-    context_.warn(reason);
+    target_.console().warn(reason);
   }
 
   [[nodiscard]] std::string command_of(const HistoryEvent& event) const {
     ChangeFilter filter = options_.filter;
     filter.by.insert(filter.by.end(), event.by.begin(), event.by.end());
-    return undo_command_text(context_, event.selection, filter, options_.data_dir);
+    return undo_command_text(target_, event.selection, filter, options_.data_dir);
   }
 
   // A table keeps the changes of an event together. Scripts get all changes in the order of time.
   void print_events(const std::vector<PlacedChange>& changes,
                     const std::vector<HistoryEvent>& events) {
-    context_.show_progress("");
+    target_.console().show_progress("");
     const bool is_table = out_.format() == Format::kTable;
     std::vector<const HistoryEvent*> event_of(changes.size());
     for (const HistoryEvent& event : events) {
@@ -278,7 +279,7 @@ class HistoryPrinter final : public ChangeSink {
   }
 
   void print(const PastChange& change, const std::string& ensemble, const HistoryEvent* event) {
-    context_.show_progress("");
+    target_.console().show_progress("");
     const std::string time = time_text_ms(change.time_ms);
     const std::string zxid = hex_number(change.zxid.value()) + zxid_suffix(ensemble);
     const std::string author = change.author();
@@ -309,7 +310,7 @@ class HistoryPrinter final : public ChangeSink {
     }
   }
 
-  Context& context_;
+  const Target& target_;
   Output& out_;
   const HistoryOptions& options_;
   EventMerger* merger_ = nullptr;
@@ -330,25 +331,24 @@ class HistoryPrinter final : public ChangeSink {
   HistoryEvent last_;
 };
 
-Result<int> run_history(Context& context, const HistoryOptions& options) {
-  const bool is_routed = options.data_dir.empty() && TRY(route_history(context));
-  HistoryPrinter printer(context, options);
-  const GlobalOptions& chosen = context.options();
-  if (is_routed && options.filter.recursive && chosen.cell.empty() && !chosen.names_global &&
-      !is_within(options.filter.path, context.root().value_or(kDefaultRoot))) {
-    Ensembles ensembles(context);
+Result<int> run_history(const Target& given, const HistoryOptions& options) {
+  const auto [target, is_routed] = TRY(route_history(given, !options.data_dir.empty()));
+  HistoryPrinter printer(target, options);
+  if (is_routed && options.filter.recursive && target.cell().empty() && !target.names_global() &&
+      !is_within(options.filter.path, target.root().value_or(kDefaultRoot))) {
+    Ensembles ensembles(target);
     if (ensembles_under(ensembles, options.filter).size() > 1) {
       HistoryOptions bare = options;
       const std::string of_since = take_ensemble(ensembles, bare.since);
       const std::string of_until = take_ensemble(ensembles, bare.until);
-      const HistoryRange range = TRY(range_of(context, bare, of_since == of_until));
+      const HistoryRange range = TRY(range_of(target, bare, of_since == of_until));
       TRY(printer.read_merged(ensembles, {ensembles, of_since, range.since},
                               {ensembles, of_until, range.until}));
       return printer.finish(range);
     }
   }
-  const HistoryRange range = TRY(range_of(context, options, true));
-  TRY(printer.read(context, "", range));
+  const HistoryRange range = TRY(range_of(target, options, true));
+  TRY(printer.read(target, "", range));
   return printer.finish(range);
 }
 

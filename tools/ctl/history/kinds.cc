@@ -10,8 +10,8 @@ namespace topod::ctl {
 
 namespace {
 
-Result<Past> replay_to_present(Context& context, const std::string& data_dir) {
-  const HistorySource source = TRY(open_history(context, data_dir, {}));
+Result<Past> replay_to_present(const Target& target, const std::string& data_dir) {
+  const HistorySource source = TRY(open_history(target, data_dir, {}));
   // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
   Past present = TRY(replay_to(source, {source.log.applied}));
   return present;
@@ -29,7 +29,7 @@ std::optional<state::NodeKind> replayed_kind(const Result<Past>& present, const 
 
 }  // namespace
 
-ChangedKinds find_changed_kinds(Context& context, const std::string& data_dir,
+ChangedKinds find_changed_kinds(const Target& target, const std::string& data_dir,
                                 const Exported& wanted, const Exported& there) {
   ChangedKinds kinds;
   std::optional<Result<Past>> present;
@@ -38,7 +38,7 @@ ChangedKinds find_changed_kinds(Context& context, const std::string& data_dir,
     if (then == wanted.nodes.end() || !may_have_changed_kind(then->second, now)) continue;
     const std::string path = path_below(there.root, relative);
     if (path == "/") continue;
-    if (!present) present.emplace(replay_to_present(context, data_dir));
+    if (!present) present.emplace(replay_to_present(target, data_dir));
     const auto kind = replayed_kind(*present, path, now.stat);
     if (kind == state::NodeKind::kPersistent) continue;
     if (!kind) {
@@ -52,18 +52,19 @@ ChangedKinds find_changed_kinds(Context& context, const std::string& data_dir,
   return kinds;
 }
 
-Result<void> restore_kinds(Context& context, const Znodes& znodes, const ChangedKinds& kinds) {
+Result<void> restore_kinds(const Target& target, const Znodes& znodes, const ChangedKinds& kinds) {
   for (const std::string& path : kinds.possible_containers) {
-    const auto made = make_persistent(znodes, path, context.timeout_ms());
-    if (!made) context.warn(possible_container_text(path, made.error().what));
+    const auto made = make_persistent(znodes, path, target.timeout_ms());
+    if (!made) target.console().warn(possible_container_text(path, made.error().what));
   }
   bool is_complete = kinds.ttl_nodes.empty();
-  for (const std::string& path : kinds.ttl_nodes) context.warn(path + " is now a TTL node");
+  for (const std::string& path : kinds.ttl_nodes)
+    target.console().warn(path + " is now a TTL node");
   for (const std::string& path : kinds.containers) {
-    const auto made = make_persistent(znodes, path, context.timeout_ms());
+    const auto made = make_persistent(znodes, path, target.timeout_ms());
     if (made) continue;
-    context.warn(path +
-                 " is now a container, and could not be made persistent: " + made.error().what);
+    target.console().warn(
+        path + " is now a container, and could not be made persistent: " + made.error().what);
     is_complete = false;
   }
   if (is_complete) return {};

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
@@ -20,12 +20,12 @@ struct ChangedKinds {
 
 // No Stat tells the kind of a znode, so the history in `data_dir` is replayed to the present if
 // there is any doubt. An empty `data_dir` means the servers of the context.
-[[nodiscard]] ChangedKinds find_changed_kinds(Context& context, const std::string& data_dir,
+[[nodiscard]] ChangedKinds find_changed_kinds(const Target& target, const std::string& data_dir,
                                               const Exported& wanted, const Exported& there);
 
 // Makes the containers persistent, once they have their data. Fails if a container or a TTL node
 // with children remains.
-[[nodiscard]] Result<void> restore_kinds(Context& context, const Znodes& znodes,
+[[nodiscard]] Result<void> restore_kinds(const Target& target, const Znodes& znodes,
                                          const ChangedKinds& kinds);
 
 }  // namespace topod::ctl

@@ -16,21 +16,21 @@ constexpr size_t kKeptChangesBytesMax = size_t{256} * 1024 * 1024;
 
 }  // namespace
 
-Result<std::optional<Past>> read_changes(Context& context, const std::string& data_dir,
+Result<std::optional<Past>> read_changes(const Target& target, const std::string& data_dir,
                                          const ChangeFilter& filter, HistoryPoint since,
                                          ChangeSink& sink) {
-  const HistorySource source = TRY(open_history(context, data_dir, {since}));
+  const HistorySource source = TRY(open_history(target, data_dir, {since}));
   ChangeTracker tracker(filter, since, sink);
   auto last = TRY(replay_since(source, since, tracker));
   return last;
 }
 
-Result<Zxid> RecentChanges::read(Context& context, const ChangeFilter& filter, HistoryPoint since,
-                                 ChangeSink& sink) {
+Result<Zxid> RecentChanges::read(const Target& target, const ChangeFilter& filter,
+                                 HistoryPoint since, ChangeSink& sink) {
   const bool is_recent = !since.is_time() || since.time_ms >= wall_ms() - kKeptChangesMs;
-  if (present_ ? covers(since) || is_recent : is_recent) TRY(update(context));
+  if (present_ ? covers(since) || is_recent : is_recent) TRY(update(target));
   if (!present_ || !covers(since)) {
-    const auto last = TRY(read_changes(context, "", filter, since, sink));
+    const auto last = TRY(read_changes(target, "", filter, since, sink));
     return last ? last->tree.state.applied : Zxid();
   }
   if (since.is_before(begin_.zxid, begin_.time_ms)) sink.begins_late(begin_.time_ms, begin_.zxid);
@@ -57,10 +57,10 @@ Result<Zxid> RecentChanges::read(Context& context, const ChangeFilter& filter, H
 
 // A gap, a restore or a reverted disk breaks the continuation, and the tree is then replayed
 // afresh.
-Result<void> RecentChanges::update(Context& context) {
+Result<void> RecentChanges::update(const Target& target) {
   if (present_) {
     const HistoryPoint last{present_->tree.state.applied};
-    const HistorySource source = TRY(open_history(context, "", {last, /*continues=*/true}));
+    const HistorySource source = TRY(open_history(target, "", {last, /*continues=*/true}));
     const bool is_ahead = source.is_current && last.zxid > source.log.applied;
     auto further = replay_further(source, std::move(*present_), *tracker_);
     present_.reset();
@@ -68,7 +68,7 @@ Result<void> RecentChanges::update(Context& context) {
   }
   const HistoryPoint since{.time_ms = wall_ms() - kKeptChangesMs};
   if (!present_) {
-    const HistorySource source = TRY(open_history(context, "", {since}));
+    const HistorySource source = TRY(open_history(target, "", {since}));
     changes_.clear();
     bytes_ = 0;
     begin_ = {since.time_ms, Zxid()};

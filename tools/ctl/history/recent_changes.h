@@ -9,14 +9,14 @@
 #include <optional>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/history/changes.h"
 
 namespace topod::ctl {
 
 // Replays the history from `since` to its end. An empty `data_dir` means the servers of the
 // context. Returns the last state, unless the history ends with a gap.
-[[nodiscard]] Result<std::optional<Past>> read_changes(Context& context,
+[[nodiscard]] Result<std::optional<Past>> read_changes(const Target& target,
                                                        const std::string& data_dir,
                                                        const ChangeFilter& filter,
                                                        HistoryPoint since, ChangeSink& sink);
@@ -24,8 +24,8 @@ namespace topod::ctl {
 class RecentChanges final : private ChangeSink {
  public:
   // Like `read_changes`. Returns the zxid at which the history ends, or 0 if that is in a gap.
-  [[nodiscard]] Result<Zxid> read(Context& context, const ChangeFilter& filter, HistoryPoint since,
-                                  ChangeSink& sink);
+  [[nodiscard]] Result<Zxid> read(const Target& target, const ChangeFilter& filter,
+                                  HistoryPoint since, ChangeSink& sink);
 
  private:
   struct Point {
@@ -39,7 +39,7 @@ class RecentChanges final : private ChangeSink {
     Point end = {};
   };
 
-  [[nodiscard]] Result<void> update(Context& context);
+  [[nodiscard]] Result<void> update(const Target& target);
   [[nodiscard]] bool covers(HistoryPoint since) const;
   void forget_oldest();
   void begins_late(int64_t time_ms, Zxid zxid) override;

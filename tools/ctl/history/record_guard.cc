@@ -169,18 +169,18 @@ std::string refusal_text(const RestoreVerdict& verdict) {
   return verdict.refused.front().path + " " + verdict.refused.front().why;
 }
 
-Result<void> announce(const Context& context, const RestoreVerdict& verdict, bool force) {
-  for (const LeftAlone& one : verdict.skipped) context.warn("skipped: " + one.path + " " + one.why);
+Result<void> announce(Console& console, const RestoreVerdict& verdict, bool force) {
+  for (const LeftAlone& one : verdict.skipped) console.warn("skipped: " + one.path + " " + one.why);
   const std::vector<LeftAlone>& refused = verdict.refused;
   const char* label = force ? "forced" : "refused";
   // The failure itself names the first refusal.
   for (size_t i = force ? 0 : 1; i < std::min(refused.size(), kPrintedRefusalsMax); ++i) {
-    context.warn(fmt::format("{}: {} {}", label, refused[i].path, refused[i].why));
+    console.warn(fmt::format("{}: {} {}", label, refused[i].path, refused[i].why));
   }
   if (refused.size() > kPrintedRefusalsMax) {
-    context.warn(fmt::format("{}: {} more records", label, refused.size() - kPrintedRefusalsMax));
+    console.warn(fmt::format("{}: {} more records", label, refused.size() - kPrintedRefusalsMax));
   }
-  for (const std::string& step : verdict.next_steps) context.warn("afterwards: " + step);
+  for (const std::string& step : verdict.next_steps) console.warn("afterwards: " + step);
   if (force || refused.empty()) return {};
   return failure(ExitCode::kConflict,
                  "nothing was changed, because the plan can harm a running Vitess (only --force "

@@ -33,8 +33,7 @@ struct GuardedPlan {
 // Describes the first refusal; the text is empty if there is none.
 [[nodiscard]] std::string refusal_text(const RestoreVerdict& verdict);
 // Prints the verdict on standard error. Fails if it has a refusal, unless `force` is set.
-[[nodiscard]] Result<void> announce(const Context& context, const RestoreVerdict& verdict,
-                                    bool force);
+[[nodiscard]] Result<void> announce(Console& console, const RestoreVerdict& verdict, bool force);
 
 [[nodiscard]] Json left_alone_json(const std::vector<LeftAlone>& list);
 // Adds "refused", "skipped" and "nextSteps".

@@ -109,7 +109,7 @@ Result<Revert> plan_revert(Ensembles& ensembles, Znodes& znodes, const Past& pas
   revert.wanted = TRY(past_subtree(past, revert.there, options));
   spare_present(revert, options.remove);
   revert.kinds =
-      find_changed_kinds(ensembles.context(), options.past.data_dir, revert.wanted, revert.there);
+      find_changed_kinds(ensembles.target(), options.past.data_dir, revert.wanted, revert.there);
   revert.plan_steps(znodes, options.remove);
   const GuardedPlan guarded{ensembles.selected(), &revert.wanted, &revert.plan};
   const RecordEvidence evidence =
@@ -153,33 +153,32 @@ std::string revert_summary(const Revert& revert, const RevertOptions& options) {
 
 }  // namespace
 
-Result<int> run_revert(Context& context, const RevertOptions& options) {
+Result<int> run_revert(const Target& target, const RevertOptions& options) {
   if (!options.past.is_set()) {
     return failure(ExitCode::kUsage, "give the state to go back to, with --at or --from");
   }
   if (options.path == state::kZookeeperPath || is_below(options.path, state::kZookeeperPath)) {
     return failure(ExitCode::kUsage, "/zookeeper belongs to the servers, and cannot be reverted");
   }
-  TRY(context.route());
-  const Past past = TRY(load_past(context, options.past, {options.path}));
-  Znodes& znodes = *TRY(context.znodes());
+  TRY(target.check_route());
+  const Past past = TRY(load_past(target, options.past, {options.path}));
+  Znodes& znodes = *TRY(target.znodes());
   const auto& backups = options.past.from;
-  TRY(check_cluster(context, znodes, past,
-                    backups.empty() ? options.past.data_dir : backups.front(),
+  TRY(check_cluster(target, znodes, past, backups.empty() ? options.past.data_dir : backups.front(),
                     options.other_ensemble, kOtherEnsembleAdvice));
   const std::string zxid = hex_number(past.tree.state.applied.value());
-  const std::string named = zxid + zxid_suffix(context.cell_ensemble());
+  const std::string named = zxid + zxid_suffix(target.cell_ensemble());
   // An age would name another point when the command is repeated.
   const std::string repeat =
       "Run the command again" + (options.past.at.empty() ? "" : " with `--at " + named + "`");
-  Ensembles ensembles(context);
+  Ensembles ensembles(target);
   const Revert revert = TRY(plan_revert(ensembles, znodes, past, options));
   const std::string summary = revert_summary(revert, options);
-  Output& out = context.out();
+  Output& out = target.console();
   const auto report = [&](const std::string& outcome, bool is_done) {
     Json json = revert.json(is_done);
     json["zxid"] = zxid;
-    add_ensemble(json, context.cell_ensemble());
+    add_ensemble(json, target.cell_ensemble());
     add_verdict(json, revert.verdict);
     out.print_done(options.path + " " + outcome + ": " + summary, json);
     return kDone;
@@ -187,15 +186,15 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   if (revert.is_empty()) {
     if (parse_zxid(options.past.at.substr(0, options.past.at.find('@')))) {
       const Zxid at = past.tree.state.applied;
-      context.out().note("the tree at zxid " + named + " includes that change. To undo it: " +
-                         undo_command_text(context, {{"", {{at, at}}}}, {options.path, true},
-                                           options.past.data_dir));
+      target.console().note("the tree at zxid " + named + " includes that change. To undo it: " +
+                            undo_command_text(target, {{"", {{at, at}}}}, {options.path, true},
+                                              options.past.data_dir));
     }
     return report("needs no change", !options.dry_run);
   }
-  print_plan_table(context, revert_table(revert), !options.yes && !options.dry_run);
-  if (!revert.warning.empty()) context.warn(revert.warning);
-  const auto allowed = announce(context, revert.verdict, options.force);
+  print_plan_table(target.console(), revert_table(revert), !options.yes && !options.dry_run);
+  if (!revert.warning.empty()) target.console().warn(revert.warning);
+  const auto allowed = announce(target.console(), revert.verdict, options.force);
   if (!allowed && out.is_json()) report("", false);
   if (!allowed && revert.verdict.refused.size() < revert.plan.steps.size()) {
     out.note("the other records can be reverted by their own paths");
@@ -214,7 +213,7 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
     }
     if (!options.force) TRY(refuse_locks_in(ensembles, znodes, again));
   }
-  TRY(execute_rollback(context, znodes, revert, repeat));
+  TRY(execute_rollback(target, znodes, revert, repeat));
   return report("was reverted", true);
 }
 

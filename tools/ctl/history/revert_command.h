@@ -17,6 +17,6 @@ struct RevertOptions {
   bool other_ensemble = false;
 };
 
-[[nodiscard]] Result<int> run_revert(Context& context, const RevertOptions& options);
+[[nodiscard]] Result<int> run_revert(const Target& target, const RevertOptions& options);
 
 }  // namespace topod::ctl

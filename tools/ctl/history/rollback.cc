@@ -167,14 +167,14 @@ Result<std::string> held_vitess_lock(Ensembles& ensembles, const RestoreVerdict&
   return held_lock(global, {verdict.lockable.begin(), verdict.lockable.end()}, {});
 }
 
-void print_plan_table(Context& context, const Table& table, bool asks) {
+void print_plan_table(Console& console, const Table& table, bool asks) {
   if (table.empty()) return;
-  if (!context.out().is_json()) {
-    context.out().print(table, {});
+  if (!console.is_json()) {
+    console.print(table, {});
   } else if (asks && isatty(STDIN_FILENO) == 1) {
     Output(Format::kTable, false, stderr).print(table, {});
   }
-  context.out().flush();
+  console.flush();
 }
 
 Result<void> refuse_lock(const Result<std::string>& held) {
@@ -184,23 +184,24 @@ Result<void> refuse_lock(const Result<std::string>& held) {
                  "nothing was changed: " + *held + ". Wait for its release, or use --force");
 }
 
-Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
+Result<void> check_cluster(const Target& target, Znodes& znodes, const Past& past,
                            const std::string& source, bool allows_other_ensemble,
                            const char* advice) {
   if (source.empty()) return {};
   if (const auto named = ClusterIdentity::of(past.tree.state); !named.empty()) {
-    return must_be_same_cluster(context, source, named, znodes, allows_other_ensemble, advice);
+    return must_be_same_cluster(target.console(), source, named, znodes, allows_other_ensemble,
+                                advice);
   }
   // Outside a deployment there is only the ensemble id, which a restore changes.
   if (past.tree.meta.ensemble == EnsembleId()) return {};
-  const std::string id = cluster_id_of(znodes, context.timeout_ms());
+  const std::string id = cluster_id_of(znodes, target.timeout_ms());
   if (id.empty() || id == std::to_string(past.tree.meta.ensemble.value())) return {};
-  context.warn(source + " is from another cluster than " + znodes.addresses() +
-               ", or from before its restore. Check that it is the right one");
+  target.console().warn(source + " is from another cluster than " + znodes.addresses() +
+                        ", or from before its restore. Check that it is the right one");
   return {};
 }
 
-Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& rollback,
+Result<void> execute_rollback(const Target& target, Znodes& znodes, const Rollback& rollback,
                               const std::string& again) {
   const auto with_advice = [&](Failure why) {
     why.what += ". " + again;
@@ -212,14 +213,14 @@ Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& 
     rest.steps.clear();
   } else {
     // This is said in advance, because a killed process cannot say it.
-    context.warn(
+    target.console().warn(
         "this plan takes several transactions, so an interruption leaves the subtree partly "
         "reverted. " +
         again + " if that happens");
   }
-  const auto low = TRY(execute(context, znodes, rest, rollback.wanted, znodes.own_acls(), again));
-  TRY(restore_kinds(context, znodes, rollback.kinds).map_error(with_advice));
-  return refuse_low_counters(context, low);
+  const auto low = TRY(execute(target, znodes, rest, rollback.wanted, znodes.own_acls(), again));
+  TRY(restore_kinds(target, znodes, rollback.kinds).map_error(with_advice));
+  return refuse_low_counters(target.console(), low);
 }
 
 }  // namespace topod::ctl

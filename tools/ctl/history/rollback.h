@@ -50,15 +50,15 @@ void drop_unused_counters(Exported& wanted);
 [[nodiscard]] Result<void> refuse_lock(const Result<std::string>& held);
 
 // With -o json, a plan that is about to be confirmed goes to standard error.
-void print_plan_table(Context& context, const Table& table, bool asks);
+void print_plan_table(Console& console, const Table& table, bool asks);
 
 // `source` names the backup or the data directory from which `past` came.
-[[nodiscard]] Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
+[[nodiscard]] Result<void> check_cluster(const Target& target, Znodes& znodes, const Past& past,
                                          const std::string& source, bool allows_other_ensemble,
                                          const char* advice);
 
 // `again` tells the user how to repeat the command.
-[[nodiscard]] Result<void> execute_rollback(Context& context, Znodes& znodes,
+[[nodiscard]] Result<void> execute_rollback(const Target& target, Znodes& znodes,
                                             const Rollback& rollback, const std::string& again);
 
 }  // namespace topod::ctl

@@ -50,9 +50,9 @@ bool UndoRequest::selects(const PastChange& change) const {
   return range != ranges.end() && range->first <= change.zxid && filter.matches(change);
 }
 
-std::string undo_command_text(const Context& context, const Selection& selection,
+std::string undo_command_text(const Target& target, const Selection& selection,
                               const ChangeFilter& filter, const std::string& data_dir) {
-  std::string text = context.command_prefix() + " undo " + selection_text(selection);
+  std::string text = target.command_prefix() + " undo " + selection_text(selection);
   if (filter.recursive) text += " -r";
   text += " " + shell_word(filter.path);
   if (filter.all) text += " --all";
@@ -73,17 +73,17 @@ void UndoTargets::changed(const PastChange& change) {
     ephemeral_parents_[path] = change;
   }
   if (request_.selects(change)) {
-    Target& target = targets_.try_emplace(path, Target{change.zxid, {}, {}, {}}).first->second;
+    Goal& goal = targets_.try_emplace(path, Goal{change.zxid, {}, {}, {}}).first->second;
     // One transaction may delete a znode and create it again, which are two changes.
-    if (change.zxid == target.first && change.before) target.before = change.before;
-    if (change.zxid != target.last || change.after) target.after = change.after;
-    target.last = change.zxid;
-    target.is_interleaved = target.later.has_value();
+    if (change.zxid == goal.first && change.before) goal.before = change.before;
+    if (change.zxid != goal.last || change.after) goal.after = change.after;
+    goal.last = change.zxid;
+    goal.is_interleaved = goal.later.has_value();
   } else if (known != targets_.end()) {
-    Target& target = known->second;
-    const bool is_replaced = target.later && target.later->zxid == change.zxid && !change.after;
-    if (!target.is_interleaved && !is_replaced) target.later = change;
-    if (has_same_content(change.after.get(), target.before.get())) target.was_undone = true;
+    Goal& goal = known->second;
+    const bool is_replaced = goal.later && goal.later->zxid == change.zxid && !change.after;
+    if (!goal.is_interleaved && !is_replaced) goal.later = change;
+    if (has_same_content(change.after.get(), goal.before.get())) goal.was_undone = true;
   } else if (!change.after) {
     neighbours_.erase(path);
     if (is_below(request_.filter.path, path) || has_target_below(path)) neighbours_[path] = change;
@@ -132,10 +132,10 @@ class UndoTargets::Planner {
     TRY(znodes_.sync());
     std::vector<std::string> paths;
     paths.reserve(undo_.targets_.size());
-    for (const auto& [path, target] : undo_.targets_) paths.push_back(path);
+    for (const auto& [path, goal] : undo_.targets_) paths.push_back(path);
     for (const auto& [path, change] : undo_.ephemeral_parents_) paths.push_back(path);
     TRY(read_present(paths));
-    for (const auto& [path, target] : undo_.targets_) decide(path, target);
+    for (const auto& [path, goal] : undo_.targets_) decide(path, goal);
     TRY(add_parents());
     TRY(check_removals());
     drop_unused_counters(plan_.wanted);
@@ -212,12 +212,12 @@ class UndoTargets::Planner {
     return nullptr;
   }
 
-  void decide(const std::string& path, const Target& target) {
+  void decide(const std::string& path, const Goal& goal) {
     const ExportedNode* now = present(path);
-    const ZnodeImage* before = target.before.get();
-    const ZnodeImage* after = target.after.get();
+    const ZnodeImage* before = goal.before.get();
+    const ZnodeImage* after = goal.after.get();
     // No Stat tells the kind of a znode, but the history does if it has this very version.
-    const ZnodeImage* newest = target.later ? target.later->after.get() : after;
+    const ZnodeImage* newest = goal.later ? goal.later->after.get() : after;
     const bool has_wrong_kind = now != nullptr && before != nullptr && is_persistent(*before) &&
                                 newest != nullptr && newest->stat.mzxid == now->stat.mzxid &&
                                 !is_persistent(*newest);
@@ -248,14 +248,14 @@ class UndoTargets::Planner {
                                 now->data == before->data && has_same_acl(*now, *after);
     const auto& is_placeholder = undo_.request_.is_placeholder;
     const bool replaces_placeholder = now != nullptr && before != nullptr && after == nullptr &&
-                                      !needs_same_znode && !target.was_undone && is_placeholder &&
+                                      !needs_same_znode && !goal.was_undone && is_placeholder &&
                                       is_placeholder(*now, *before);
-    if (target.is_interleaved ||
+    if (goal.is_interleaved ||
         !(is_half_undone || replaces_placeholder || has_same_content(now, after)) ||
         (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
                               now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
-      if (target.later)
-        return conflict(path, "has changed since: " + change_text(*target.later, undo_.request_));
+      if (goal.later)
+        return conflict(path, "has changed since: " + change_text(*goal.later, undo_.request_));
       return conflict(path, undo_.has_gap_ ? "has changed since, in a gap of this member's history"
                                            : "has changed since the history was read");
     }
@@ -284,9 +284,9 @@ class UndoTargets::Planner {
     if (const auto found = undo_.neighbours_.find(path); found != undo_.neighbours_.end()) {
       return found->second.before.get();
     }
-    const auto target = undo_.targets_.find(path);
-    if (target == undo_.targets_.end()) return nullptr;
-    return (target->second.later ? target->second.later->before : target->second.before).get();
+    const auto goal = undo_.targets_.find(path);
+    if (goal == undo_.targets_.end()) return nullptr;
+    return (goal->second.later ? goal->second.later->before : goal->second.before).get();
   }
 
   // Missing ancestors come back as they were, or else as plain directories with their child's ACL.

@@ -33,7 +33,7 @@ struct UndoRequest {
 };
 
 // The command line that undoes these changes, to be pasted into a shell.
-[[nodiscard]] std::string undo_command_text(const Context& context, const Selection& selection,
+[[nodiscard]] std::string undo_command_text(const Target& target, const Selection& selection,
                                             const ChangeFilter& filter,
                                             const std::string& data_dir);
 
@@ -67,7 +67,7 @@ class UndoTargets : public ChangeSink {
   [[nodiscard]] bool was_restored(const std::string& path) const;
 
  private:
-  struct Target {
+  struct Goal {
     Zxid first;
     Zxid last;
     std::shared_ptr<const ZnodeImage> before;  // the first of its changes
@@ -79,7 +79,7 @@ class UndoTargets : public ChangeSink {
   class Planner;
 
   const UndoRequest request_;
-  std::map<std::string, Target> targets_;
+  std::map<std::string, Goal> targets_;
   // Other changes that an undo meets: deletions of ancestors, and new children of created znodes.
   std::map<std::string, PastChange> neighbours_;
   // The last write that left an ancestor of a target as an ephemeral, or with a lease.

@@ -93,13 +93,13 @@ Json undo_json(const DeploymentPlan& plan, bool is_done) {
   return json;
 }
 
-Result<void> check_plan(Context& context, const DeploymentPlan& plan, bool force) {
-  for (const std::string& warning : plan.warnings()) context.warn(warning);
+Result<void> check_plan(Console& console, const DeploymentPlan& plan, bool force) {
+  for (const std::string& warning : plan.warnings()) console.warn(warning);
   // The failure itself names the first conflict, unless it names a refusal.
   for (size_t i = force || plan.verdict.refused.empty() ? 1 : 0; i < plan.conflicts.size(); ++i) {
-    context.warn(plan.conflicts[i].path + " " + plan.conflicts[i].why);
+    console.warn(plan.conflicts[i].path + " " + plan.conflicts[i].why);
   }
-  TRY(announce(context, plan.verdict, force));
+  TRY(announce(console, plan.verdict, force));
   if (plan.conflicts.empty()) return refuse_lock(plan.lock);
   return failure(
       ExitCode::kConflict,
@@ -108,9 +108,9 @@ Result<void> check_plan(Context& context, const DeploymentPlan& plan, bool force
 }
 
 // Returns the sentence that reports the outcome.
-Result<std::string> carry_out(Context& context, DeploymentUndo& undo, DeploymentPlan& plan,
+Result<std::string> carry_out(Console& console, DeploymentUndo& undo, DeploymentPlan& plan,
                               const UndoOptions& options) {
-  TRY(check_plan(context, plan, options.request.force));
+  TRY(check_plan(console, plan, options.request.force));
   const std::string summary = plan.total().summary();
   if (plan.is_empty() && plan.unfinished.empty()) {
     return plan.verdict.skipped.empty()
@@ -146,14 +146,14 @@ bool names_unselected_cell(Ensembles& ensembles, const Selection& selection) {
 ReadChanges history_reader(Ensembles& ensembles, const std::string& data_dir) {
   return [&ensembles, data_dir](const std::string& name, const ChangeFilter& filter,
                                 HistoryPoint since, ChangeSink& sink) -> Result<Zxid> {
-    Context own = ensembles.context_of(name);
+    const Target own = ensembles.target_of(name);
     const std::string source = name == ensembles.selected() ? data_dir : "";
     const auto last = TRY(read_changes(own, source, filter, since, sink));
     if (!last) return Zxid();
     Znodes& znodes = *TRY(ensembles.znodes(name));
     const std::string advice =
         "Give the data directory of a server at " + znodes.addresses() + ", or remove --data-dir";
-    TRY(check_cluster(ensembles.context(), znodes, *last, source, false, advice.c_str()));
+    TRY(check_cluster(ensembles.target(), znodes, *last, source, false, advice.c_str()));
     return last->tree.state.applied;
   };
 }
@@ -162,7 +162,7 @@ ReadChanges history_reader(Ensembles& ensembles, const std::string& data_dir) {
 ReadChanges cell_directory_reader(Ensembles& ensembles, const std::string& data_dir) {
   return [&ensembles, data_dir](const std::string& name, const ChangeFilter& filter,
                                 HistoryPoint since, ChangeSink& sink) -> Result<Zxid> {
-    Context own = ensembles.context_of(name);
+    const Target own = ensembles.target_of(name);
     const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
     if (!last) return failure(ExitCode::kNotFound, "the directory's history ends with a gap");
     Znodes& znodes = *TRY(ensembles.znodes(name));
@@ -179,18 +179,18 @@ Result<DeploymentPlan> read_and_plan(DeploymentUndo& undo, const Selection& sele
   return undo.plan();
 }
 
-Result<int> show_and_carry_out(Context& context, DeploymentUndo& undo, DeploymentPlan& plan,
+Result<int> show_and_carry_out(Console& console, DeploymentUndo& undo, DeploymentPlan& plan,
                                const UndoOptions& options) {
-  print_plan_table(context, undo_table(plan), !options.yes && !options.dry_run);
-  const auto outcome = carry_out(context, undo, plan, options);
-  if (outcome || context.out().is_json()) {
-    context.out().print_done(outcome.value_or(""), undo_json(plan, outcome && !options.dry_run));
+  print_plan_table(console, undo_table(plan), !options.yes && !options.dry_run);
+  const auto outcome = carry_out(console, undo, plan, options);
+  if (outcome || console.is_json()) {
+    console.print_done(outcome.value_or(""), undo_json(plan, outcome && !options.dry_run));
   }
   TRY(outcome);
   return kDone;
 }
 
-Result<int> run_undo(Context& context, const UndoOptions& options) {
+Result<int> run_undo(const Target& given, const UndoOptions& options) {
   if (RevertOptions revert = options.revert; revert.past.is_set() ||
                                              options.range.starts_with('/') || revert.remove ||
                                              revert.other_ensemble) {
@@ -199,16 +199,16 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     revert.dry_run = options.dry_run;
     revert.yes = options.yes;
     revert.force = options.request.force;
-    return run_revert(context, revert);
+    return run_revert(given, revert);
   }
   Selection selection = TRY(parse_selection(options.range));
-  if (selection.contains("")) TRY(context.route());
-  Ensembles ensembles(context);
+  const Target target = selection.contains("") ? given : given.of_path("");
+  TRY(target.check_route());
+  Ensembles ensembles(target);
   // `Ensembles` calls the connected servers global, even if they are a cell's.
-  if (const std::string own = context.cell_ensemble();
-      context.options().cell.empty() && !own.empty()) {
-    const Deployment* const known = TRY(context.deployment());
-    TRY(context.must_match_cell_option(known->identity));
+  if (const std::string own = target.cell_ensemble(); target.cell().empty() && !own.empty()) {
+    const Deployment* const known = TRY(target.deployment());
+    TRY(target.must_match_cell_option(known->identity));
     if (selection.size() > selection.count("") + selection.count(own)) {
       return failure(ExitCode::kNotFound,
                      "these are the servers of cell " + own +
@@ -216,28 +216,28 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     }
     selection = {{"", selection.begin()->second}};
   }
-  const bool has_cell = !context.options().cell.empty() || context.options().names_global;
+  const bool has_cell = !target.cell().empty() || target.names_global();
   if (has_cell && selection.size() > selection.count("") + selection.count(ensembles.selected())) {
     return failure(ExitCode::kUsage, "the zxids name another ensemble than --cell: remove --cell");
   }
   if (!has_cell && selection.contains("") && options.request.filter.path == "/" &&
       std::ranges::any_of(ensembles.roots().all,
                           [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
-    context.out().note("A zxid without @CELL is one of the global ensemble.");
+    target.console().note("A zxid without @CELL is one of the global ensemble.");
   }
   // Scripts for 0.3.0 may pass any directory here, so an unusable one is not an error.
   if (!options.data_dir.empty() && names_unselected_cell(ensembles, selection)) {
     DeploymentUndo undo(ensembles, cell_directory_reader(ensembles, options.data_dir),
                         options.request);
     auto plan = read_and_plan(undo, selection);
-    if (plan) return show_and_carry_out(context, undo, *plan, options);
-    context.warn("the history of " + selection.begin()->first +
-                 " is read from its servers, and not from " + options.data_dir + ": " +
-                 plan.error().what);
+    if (plan) return show_and_carry_out(target.console(), undo, *plan, options);
+    target.console().warn("the history of " + selection.begin()->first +
+                          " is read from its servers, and not from " + options.data_dir + ": " +
+                          plan.error().what);
   }
   DeploymentUndo undo(ensembles, history_reader(ensembles, options.data_dir), options.request);
   DeploymentPlan plan = TRY(read_and_plan(undo, selection));
-  return show_and_carry_out(context, undo, plan, options);
+  return show_and_carry_out(target.console(), undo, plan, options);
 }
 
 }  // namespace

@@ -36,37 +36,37 @@ struct Found {
   std::string where;  // it was looked
 };
 
-Result<void> look_below(const Context& context, Znodes& znodes, const std::string& cell,
+Result<void> look_below(const Target& target, Znodes& znodes, const std::string& cell,
                         const std::string& root, Found& found) {
   auto queues = TRY(read_queues(znodes, root));
   if (!queues.empty()) {
-    found.ensembles.push_back({cell, std::move(queues), find_owners(context, znodes)});
+    found.ensembles.push_back({cell, std::move(queues), find_owners(target, znodes)});
   }
   return {};
 }
 
 // The global topology and its cells. Without Vitess's layout everything there is takes its place.
-Result<Topology> find_topology(Context& context) {
-  auto topology = read_topology(context, {.keyspaces = false, .cells = false});
-  const bool was_named = !context.options().root.empty();
+Result<Topology> find_topology(const Target& target) {
+  auto topology = read_topology(target, {.keyspaces = false, .cells = false});
+  const bool was_named = !target.options().root.empty();
   if (topology || was_named || topology.error().code != ExitCode::kNotFound) return topology;
   Topology everything;
   everything.root = "/";
   return everything;
 }
 
-Result<int> list_everywhere(Context& context, Found& found) {
-  const auto topology = TRY(find_topology(context));
-  const auto global = TRY(context.global());
-  TRY(look_below(context, *global, "", topology.root, found));
+Result<int> list_everywhere(const Target& target, Found& found) {
+  const auto topology = TRY(find_topology(target));
+  const auto global = TRY(target.global());
+  TRY(look_below(target, *global, "", topology.root, found));
   found.where = topology.root;
   int code = kDone;
   for (const auto& [name, cell] : topology.cells) {
-    const auto znodes = servers_of(context, name, cell);
-    const auto done = znodes ? look_below(context, **znodes, name, cell.root, found)
+    const auto znodes = servers_of(target, name, cell);
+    const auto done = znodes ? look_below(target, **znodes, name, cell.root, found)
                              : tl::unexpected(znodes.error());
     if (!done) {
-      context.warn("cell " + name + " was skipped: " + done.error().what);
+      target.console().warn("cell " + name + " was skipped: " + done.error().what);
       code = static_cast<int>(ExitCode::kUnreachable);
       continue;
     }
@@ -85,25 +85,25 @@ void tell_where(Output& out, const Found& found, bool was_chosen) {
            found.where + (is_part ? "; `topoctl locks /` searches everything" : ""));
 }
 
-Result<int> run_locks(Context& context, const LocksOptions& options) {
+Result<int> run_locks(const Target& target, const LocksOptions& options) {
   Found found;
   int code = kDone;
-  const bool was_chosen = !options.paths.empty() || !context.options().cell.empty();
+  const bool was_chosen = !options.paths.empty() || !target.cell().empty();
   if (!was_chosen) {
-    code = TRY(list_everywhere(context, found));
+    code = TRY(list_everywhere(target, found));
   } else {
     for (const std::string& path :
          options.paths.empty() ? std::vector<std::string>{"/"} : options.paths) {
-      const std::string cell = TRY(context.cell_of(path));
-      const auto znodes = TRY(context.znodes_at(path));
+      const std::string cell = TRY(target.cell_of(path));
+      const auto znodes = TRY(target.znodes_at(path));
       const auto there = TRY(znodes->exists(path));
       if (!there) return failure(ExitCode::kNotFound, path + ": there is no such znode");
-      TRY(look_below(context, *znodes, cell, path, found));
+      TRY(look_below(target, *znodes, cell, path, found));
       found.where += (found.where.empty() ? "" : ", ") + path;
     }
   }
-  print_queues(context.out(), found.ensembles, TRY(context.znodes())->now_ms());
-  tell_where(context.out(), found, was_chosen);
+  print_queues(target.console(), found.ensembles, TRY(target.znodes())->now_ms());
+  tell_where(target.console(), found, was_chosen);
   return code;
 }
 
@@ -150,10 +150,10 @@ Result<Znode> find_holder(Znodes& znodes, const std::string& path) {
   return failure(ExitCode::kNotFound, "nobody holds " + path);
 }
 
-Result<int> run_break(Context& context, const BreakOptions& options) {
-  const auto znodes = TRY(context.znodes());
+Result<int> run_break(const Target& target, const BreakOptions& options) {
+  const auto znodes = TRY(target.znodes());
   // The members are asked first, so that little time passes between the check and the deletion.
-  const Owners owners = find_owners(context, *znodes);
+  const Owners owners = find_owners(target, *znodes);
   const auto holder = TRY(find_holder(*znodes, options.path));
   const std::vector<Queue> queues = find_queues({holder});
   const std::string who = queues.empty() ? "" : queues.front().holders.front().who;
@@ -170,14 +170,14 @@ Result<int> run_break(Context& context, const BreakOptions& options) {
   const std::string whose = holder.path + " of " + who + ", session " +
                             hex_number(holder.stat.ephemeral_owner) + " (" + name_of(state) + ")";
   if (options.dry_run) {
-    context.out().print_done("would break " + whose + "; --token " + token +
-                                 " instead of --dry-run breaks only this holder's lock",
-                             json);
+    target.console().print_done("would break " + whose + "; --token " + token +
+                                    " instead of --dry-run breaks only this holder's lock",
+                                json);
     return kDone;
   }
   TRY(znodes->remove(holder.path, holder.stat.version));
   const bool is_gone = state == OwnerState::kPermanent || state == OwnerState::kAbandoned;
-  context.out().print_done(
+  target.console().print_done(
       "broken: " + whose +
           (is_gone ? ""
                    : ". The holder's session is still open, and the holder may not notice at once"),
@@ -257,7 +257,7 @@ void tell_wait(const client::Contender::Waits& waits) {
 
 // Waits for the lock or the post, and runs the command while it is held.
 template <class Wanted>
-Result<int> run_under(Context& context, Znodes& znodes, Wanted wanted, double timeout_s,
+Result<int> run_under(const Target& target, Znodes& znodes, Wanted wanted, double timeout_s,
                       client::Result<std::unique_ptr<client::Lock>> (*obtain)(client::Client&,
                                                                               Wanted),
                       const std::vector<std::string>& command) {
@@ -274,34 +274,34 @@ Result<int> run_under(Context& context, Znodes& znodes, Wanted wanted, double ti
       {"TOPOCTL_LOCK_TOKEN", std::to_string(lock.token().value())}};
   const auto ended = signals.run(command, environment, [&] { return lock.lost().has_value(); });
   if (const auto why = lock.lost()) {
-    context.warn(std::string("the lock was lost while the command ran: ") + client::name_of(*why) +
-                 "; the command was stopped");
+    target.console().warn(std::string("the lock was lost while the command ran: ") +
+                          client::name_of(*why) + "; the command was stopped");
     return static_cast<int>(ExitCode::kLockLost);
   }
-  if (!lock.release(std::chrono::milliseconds(context.timeout_ms()))) {
-    context.warn(
+  if (!lock.release(std::chrono::milliseconds(target.timeout_ms()))) {
+    target.console().warn(
         "the release was not confirmed; the lock is freed when the session expires at the latest");
   }
   return ended;
 }
 
-Result<int> run_lock(Context& context, const LockCommandOptions& options) {
-  const auto znodes = TRY(context.znodes());
-  const auto root = TRY(context.chosen_root());
-  if (context.options().cell.empty() && !options.queue) {
+Result<int> run_lock(const Target& target, const LockCommandOptions& options) {
+  const auto znodes = TRY(target.znodes());
+  const auto root = TRY(target.chosen_root());
+  if (target.cell().empty() && !options.queue) {
     TRY(must_have_record(*znodes, root, options.path));
   }
   const std::string queue = options.queue ? options.path : join_path(options.path, "locks");
   client::LockOptions lock;
   lock.path = options.path;
-  lock.acls = TRY(queue_acls(context, *znodes, queue));
+  lock.acls = TRY(queue_acls(target.console(), *znodes, queue));
   lock.is_queue = options.queue;
   lock.style = options.style == "kazoo" ? client::NameStyle::kKazoo : client::NameStyle::kCurator;
   if (options.shared) lock.kind = client::PlaceKind::kReader;
   if (options.write) lock.kind = client::PlaceKind::kWriter;
   if (is_below(options.path, root)) lock.root = root;
   lock.reason = options.reason;
-  return run_under(context, *znodes, std::move(lock), options.timeout_s, client::Lock::acquire,
+  return run_under(target, *znodes, std::move(lock), options.timeout_s, client::Lock::acquire,
                    options.command);
 }
 
@@ -333,27 +333,27 @@ void declare_elect(CLI::App& app, ElectOptions& options) {
       ->needs(command);
 }
 
-void print_leader(Context& context, const std::optional<client::Leader>& leader) {
+void print_leader(Console& console, const std::optional<client::Leader>& leader) {
   Json json;
   json["leader"] = leader ? Json(leader->id) : Json();
   if (leader) json["path"] = leader->path;
   if (leader) json["token"] = hex_number(leader->token.value());
-  if (context.out().is_json()) {
-    context.out().print_json_line(json);
+  if (console.is_json()) {
+    console.print_json_line(json);
   } else {
-    context.out().print_data(leader ? escaped_field(leader->id) + "\n" : "nobody\n");
+    console.print_data(leader ? escaped_field(leader->id) + "\n" : "nobody\n");
   }
-  context.out().flush();
+  console.flush();
 }
 
-Result<int> follow_leader(Context& context, Znodes& znodes, const std::string& queue) {
+Result<int> follow_leader(Console& console, Znodes& znodes, const std::string& queue) {
   std::mutex mutex;
   std::condition_variable changed;
   std::optional<client::Error> error;
   const HeldSignals signals;
   const client::LeaderFollower follower(
       znodes.client(), queue, [&](const client::Result<std::optional<client::Leader>>& leader) {
-        if (leader) return print_leader(context, *leader);
+        if (leader) return print_leader(console, *leader);
         const std::scoped_lock guard(mutex);
         error = leader.error();
         changed.notify_all();
@@ -369,30 +369,30 @@ Result<int> follow_leader(Context& context, Znodes& znodes, const std::string& q
   return failure(ExitCode::kUnreachable, "the session has expired or was closed");
 }
 
-Result<int> run_elect(Context& context, const ElectOptions& options) {
-  const auto root = TRY(context.chosen_root());
+Result<int> run_elect(const Target& target, const ElectOptions& options) {
+  const auto root = TRY(target.chosen_root());
   const std::string queue =
       options.queue ? options.post : join_path(join_path(root, "elections"), options.post);
   if (const std::string trouble = path_trouble(queue); !trouble.empty()) {
     return failure(ExitCode::kUsage, trouble);
   }
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   if (options.command.empty()) {
-    if (options.follow) return follow_leader(context, *znodes, queue);
+    if (options.follow) return follow_leader(target.console(), *znodes, queue);
     const auto leader = client::current_leader(znodes->client(), queue);
     if (!leader && !leader.error().is(ErrorCode::kNoNode)) {
       return tl::unexpected(leader.error());
     }
     const auto now = leader ? *leader : std::optional<client::Leader>();
-    print_leader(context, now);
+    print_leader(target.console(), now);
     return now ? kDone : static_cast<int>(ExitCode::kNotFound);
   }
   client::CandidateOptions candidate;
   candidate.queue = queue;
-  candidate.acls = TRY(queue_acls(context, *znodes, queue));
+  candidate.acls = TRY(queue_acls(target.console(), *znodes, queue));
   candidate.id =
       options.id.empty() ? client::host_name() + ":" + std::to_string(getpid()) : options.id;
-  return run_under(context, *znodes, std::move(candidate), options.timeout_s, client::Lock::lead,
+  return run_under(target, *znodes, std::move(candidate), options.timeout_s, client::Lock::lead,
                    options.command);
 }
 
@@ -413,7 +413,7 @@ std::vector<Command> lock_commands() {
        "topoctl locks\n"
        "topoctl locks / -o json | jq '.[] | select(.waiters != [])'\n"
        "topoctl locks break /vitess/global/keyspaces/commerce",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_locks, run_locks))},
+       at_any_time(Reads::kTopology, reading(declare_locks, run_locks, Leniency::kGaps))},
       {"locks break", group::kLocks,
        "delete the holder's znode, so that the next waiter gets the lock",
        "The path is the locked directory, its queue, or a contender. Warning: the holder's "

@@ -97,11 +97,11 @@ Json json_of_member(const state::ConfiguredMember& member) {
   return json;
 }
 
-void print_members(Context& context, const ListOptions& options,
+void print_members(Console& console, const ListOptions& options,
                    const std::vector<state::ConfiguredMember>& listed) {
   if (options.as_lines) {
-    context.out().print_data(state::lines_of(listed));
-    if (listed.empty()) context.out().note(kServesAlone);
+    console.print_data(state::lines_of(listed));
+    if (listed.empty()) console.note(kServesAlone);
     return;
   }
   Table table({"ID", "ROLE", "PEERS", "CLIENTS", "TLS CLIENTS", "WEIGHT", "GROUP", "CELL"});
@@ -115,41 +115,41 @@ void print_members(Context& context, const ListOptions& options,
                member.cell});
     json.push_back(json_of_member(member));
   }
-  context.out().print(table, json);
-  if (listed.empty()) context.out().note(kServesAlone);
+  console.print(table, json);
+  if (listed.empty()) console.note(kServesAlone);
 }
 
 // The local server has been cut off from all others for longer than topoctl would wait for it.
-bool is_isolated_for_long(Context& context) {
-  const auto servers = find_servers(context);
+bool is_isolated_for_long(const Target& target) {
+  const auto servers = find_servers(target);
   if (!servers || servers->asking.local == nullptr) return false;
   const MemberReport own = ask_member(servers->addresses.front(), servers->asking, UpTo::kState);
   return own.is_waiting() && !own.peers().empty() &&
          std::ranges::all_of(own.peers(), [&](const status::Peer& peer) {
-           return peer.lost_ms_ago() > context.timeout_ms();
+           return peer.lost_ms_ago() > target.timeout_ms();
          });
 }
 
-Result<state::Configuration> current_members(Context& context) {
-  if (is_isolated_for_long(context)) {
+Result<state::Configuration> current_members(const Target& target) {
+  if (is_isolated_for_long(target)) {
     return failure(ExitCode::kUnreachable,
                    "the server of this machine has no quorum: run `topoctl doctor`");
   }
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   return read_members(*znodes);
 }
 
-Result<int> run_list(Context& context, const ListOptions& options) {
-  const auto members = current_members(context);
+Result<int> run_list(const Target& target, const ListOptions& options) {
+  const auto members = current_members(target);
   if (members) {
-    print_members(context, options, members->members);
+    print_members(target.console(), options, members->members);
     return kDone;
   }
-  const LocalServer* local = context.local_server();
+  const LocalServer* local = target.local_server();
   if (local != nullptr && members.error().code == ExitCode::kUnreachable) {
     if (const auto last = local->last_members(); !last.empty()) {
-      print_members(context, options, last);
-      context.warn("these are the last members that this machine knows of");
+      print_members(target.console(), options, last);
+      target.console().warn("these are the last members that this machine knows of");
     }
   }
   return tl::unexpected(members.error());
@@ -221,7 +221,7 @@ bool wants_permission(const client::Error& error) {
 }
 
 // Repeats the request until it is done.
-Result<void> change_members(Context& context, Znodes& znodes, const state::Configuration& wanted,
+Result<void> change_members(Console& console, Znodes& znodes, const state::Configuration& wanted,
                             const std::string& topod_config, steady_clock::time_point deadline) {
   const std::string lines = state::lines_of(wanted.members);
   bool has_logged_in = false;
@@ -256,7 +256,7 @@ Result<void> change_members(Context& context, Znodes& znodes, const state::Confi
                      "must list the current members and the server itself");
     }
     if (is_early && !std::exchange(has_told, true)) {
-      context.out().note("Waiting until enough voters have caught up.");
+      console.note("Waiting until enough voters have caught up.");
     }
     std::this_thread::sleep_for(kRepeatAfter);
   }
@@ -273,42 +273,44 @@ std::string file_of_asked(const Znodes& znodes, const std::string& topod_config)
 }
 
 // Nothing: the roles are exactly those that the operator names, as in an ensemble made from files.
-Result<std::optional<Roster>> roster_of(Context& context, Znodes& znodes,
+Result<std::optional<Roster>> roster_of(const Target& target, Znodes& znodes,
                                         const state::Configuration& present) {
   if (!TRY(has_standby_record(znodes))) return std::nullopt;
   auto roster = read_roster(znodes, present);
   const auto is_forbidden = [&] { return !roster && roster.error().code == ExitCode::kForbidden; };
-  if (is_forbidden() && TRY(log_in_as_operator(znodes, context.options().topod_config))) {
+  if (is_forbidden() && TRY(log_in_as_operator(znodes, target.options().topod_config))) {
     roster = read_roster(znodes, present);
   }
   if (!is_forbidden()) return TRY(std::move(roster));
-  context.out().note(
+  target.console().note(
       "Only the superuser can read which observers are standbys, so no other role changes.");
   return std::nullopt;
 }
 
 template <MemberAction action>
-Result<int> run_change(Context& context, const ChangeOptions& options) {
-  if (!options.topod_config.empty()) context.set_topod_config(options.topod_config);
-  const auto znodes = TRY(context.znodes());
+Result<int> run_change(const Target& given, const ChangeOptions& options) {
+  GlobalOptions global = given.options();
+  if (!options.topod_config.empty()) global.topod_config = options.topod_config;
+  const Target target = given.with_options(global);
+  const auto znodes = TRY(target.znodes());
   const auto present = TRY(read_members(*znodes));
   const auto deadline = steady_clock::now() + std::chrono::duration_cast<steady_clock::duration>(
                                                   std::chrono::duration<double>(options.wait_s));
   std::vector<std::string> words = options.servers;
   if (action == MemberAction::kAdd || action == MemberAction::kSet) {
-    words = TRY(with_lines(context, *znodes, present, std::move(words), deadline));
+    words = TRY(with_lines(target, *znodes, present, std::move(words), deadline));
   }
-  const auto before = TRY(roster_of(context, *znodes, present));
-  const Roster after = before ? TRY(wanted_roster(context, *znodes, *before, action, words))
+  const auto before = TRY(roster_of(target, *znodes, present));
+  const Roster after = before ? TRY(wanted_roster(target, *znodes, *before, action, words))
                               : Roster{TRY(wanted_members(present, action, words)), {}};
   const state::Configuration& wanted = after.ensemble;
   const std::string lines = state::lines_of(wanted.members);
   const bool is_new = lines != state::lines_of(present.members);
   if (is_new) {
-    TRY(await_safe_change(context, *znodes, present, wanted, options.yes,
+    TRY(await_safe_change(target, *znodes, present, wanted, options.yes,
                           std::chrono::duration<double>(deadline - steady_clock::now()).count()));
     if (before) TRY(record_standby(*znodes, *before, after));
-    TRY(change_members(context, *znodes, wanted, context.options().topod_config, deadline));
+    TRY(change_members(target.console(), *znodes, wanted, target.options().topod_config, deadline));
   }
   if (before) {
     // An entry that is left over matters only for a server that the operator has made an observer.
@@ -321,25 +323,25 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
     ids += (ids.empty() ? "" : ", ") + std::to_string(member.id.value());
     json.push_back(json_of_member(member));
   }
-  context.out().print_done(std::string(is_new ? "the members are now " : "unchanged: ") + ids,
-                           json);
+  target.console().print_done(std::string(is_new ? "the members are now " : "unchanged: ") + ids,
+                              json);
   if (before && (action == MemberAction::kAdd || action == MemberAction::kRemove)) {
     const std::string changes = role_changes(*before, after);
-    if (!changes.empty()) context.out().note(changes);
+    if (!changes.empty()) target.console().note(changes);
   }
   if (is_new && present.members.empty()) {
-    context.out().note(
+    target.console().note(
         "Add this entry to that server's configuration file too, or it starts with an empty tree "
         "if it loses its disk: " +
         lines.substr(0, lines.find('\n')));
   }
   if (is_new && wanted.members.size() > std::max<size_t>(present.members.size(), 1)) {
     const std::string done =
-        keep_from_founding(file_of_asked(*znodes, context.options().topod_config), wanted);
-    if (!done.empty()) context.out().note(done);
+        keep_from_founding(file_of_asked(*znodes, target.options().topod_config), wanted);
+    if (!done.empty()) target.console().note(done);
   }
   if (is_new && wanted.members.size() < present.members.size()) {
-    context.out().note(
+    target.console().note(
         "The removed servers can be stopped. Never restart them with empty data directories and a "
         "configuration that lists only them: they would bootstrap a separate ensemble.");
   }

@@ -133,8 +133,8 @@ void declare_status(CLI::App& app, StatusOptions& options) {
       ->transform(duration_in_seconds());
 }
 
-Result<std::vector<MemberReport>> ask_status(Context& context, const StatusOptions& options) {
-  const auto servers = TRY(find_servers(context));
+Result<std::vector<MemberReport>> ask_status(const Target& target, const StatusOptions& options) {
+  const auto servers = TRY(find_servers(target));
   return poll_members(servers, options.wait_s,
                       [](const auto& reports) { return why_not_rejoined(reports).empty(); });
 }
@@ -180,26 +180,26 @@ void add_status_rows(const std::string& cluster, const std::vector<MemberReport>
 }
 
 // Reports what is wrong, after `prefix`, and returns the exit code.
-int judge_status(Context& context, const StatusOptions& options, const std::string& prefix,
+int judge_status(Console& console, const StatusOptions& options, const std::string& prefix,
                  const std::vector<MemberReport>& reports) {
   if (std::ranges::any_of(reports, &MemberReport::changes_members)) {
-    context.out().note(prefix + "A membership change is in progress.");
+    console.note(prefix + "A membership change is in progress.");
   }
   for (const MemberReport& report : reports) {
-    if (!report.answers()) context.warn(prefix + report.address + ": " + report.unreachable);
-    if (report.lags() && options.wait_s < 0) context.warn(prefix + lag_text(report));
+    if (!report.answers()) console.warn(prefix + report.address + ": " + report.unreachable);
+    if (report.lags() && options.wait_s < 0) console.warn(prefix + lag_text(report));
   }
   if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
   if (options.wait_s >= 0) {
     const std::string missing = why_not_rejoined(reports);
-    if (!missing.empty()) context.warn(prefix + "not all members have rejoined: " + missing);
+    if (!missing.empty()) console.warn(prefix + "not all members have rejoined: " + missing);
     return missing.empty() ? kDone : kFound;
   }
   const auto leaders = std::ranges::count_if(reports, &MemberReport::leads);
   const bool all_answer = std::ranges::all_of(reports, &MemberReport::answers);
   const std::string unknown = why_members_unknown(reports);
   if (unknown.empty()) return all_answer && leaders == 1 ? kDone : kFound;
-  context.warn(prefix + "only the given servers are shown, because " + unknown);
+  console.warn(prefix + "only the given servers are shown, because " + unknown);
   // The leader, or a member that is down, may be among those that were not asked.
   const auto is_well = [](const MemberReport& report) {
     return report.has_leader() && std::ranges::all_of(report.peers(), is_linked);
@@ -207,43 +207,44 @@ int judge_status(Context& context, const StatusOptions& options, const std::stri
   if (all_answer && leaders <= 1 && std::ranges::all_of(reports, is_well)) return kDone;
   for (const MemberReport& report : reports) {
     for (const status::Peer& peer : report.peers()) {
-      if (!is_linked(peer)) context.warn(prefix + report.address + ": " + text_of(peer));
+      if (!is_linked(peer)) console.warn(prefix + report.address + ": " + text_of(peer));
     }
   }
   return kFound;
 }
 
-Result<int> run_status_of_cells(Context& context, const StatusOptions& options) {
-  auto clusters = TRY(find_clusters(context));
+Result<int> run_status_of_cells(const Target& target, const StatusOptions& options) {
+  auto clusters = TRY(find_clusters(target));
   const auto answers =
-      for_each_cluster(clusters, [&](Cluster& one) { return ask_status(one.context, options); });
+      for_each_cluster(clusters, [&](Cluster& one) { return ask_status(one.target, options); });
   Table table = status_table(true);
   Json json = Json::array();
   for (size_t i = 0; i < clusters.size(); ++i) {
     if (answers[i]) add_status_rows(clusters[i].name, *answers[i], table, json);
   }
-  context.out().print(table, json);
+  target.console().print(table, json);
   std::vector<int> codes;
   for (size_t i = 0; i < clusters.size(); ++i) {
     const std::string prefix = clusters[i].name + ": ";
-    if (!answers[i]) context.warn(prefix + answers[i].error().what);
-    codes.push_back(answers[i] ? judge_status(context, options, prefix, *answers[i]) : kFound);
+    if (!answers[i]) target.console().warn(prefix + answers[i].error().what);
+    codes.push_back(answers[i] ? judge_status(target.console(), options, prefix, *answers[i])
+                               : kFound);
   }
-  return code_of_all(context, clusters, codes);
+  return code_of_all(target.console(), clusters, codes);
 }
 
-Result<int> run_status(Context& context, const StatusOptions& options) {
-  if (options.cells) return run_status_of_cells(context, options);
-  const auto reports = TRY(ask_status(context, options));
+Result<int> run_status(const Target& target, const StatusOptions& options) {
+  if (options.cells) return run_status_of_cells(target, options);
+  const auto reports = TRY(ask_status(target, options));
   Table table = status_table(false);
   Json json = Json::array();
   add_status_rows("", reports, table, json);
-  context.out().print(table, json);
+  target.console().print(table, json);
   const std::string round_trips = round_trips_text(reports);
-  if (!round_trips.empty() && context.out().format() == Format::kTable) {
-    context.out().print_line(round_trips);
+  if (!round_trips.empty() && target.console().format() == Format::kTable) {
+    target.console().print_line(round_trips);
   }
-  return judge_status(context, options, "", reports);
+  return judge_status(target.console(), options, "", reports);
 }
 
 // ---- four --------------------------------------------------------------------------------------
@@ -273,36 +274,36 @@ std::string why_no_answer(const std::string& word, const std::string& answer, co
   return word == "hash" ? "" : word + " is not a command that the server knows";
 }
 
-Result<int> run_four(Context& context, const FourOptions& options) {
-  const auto servers = TRY(find_servers(context));
+Result<int> run_four(const Target& target, const FourOptions& options) {
+  const auto servers = TRY(find_servers(target));
   Json json = Json::object();
   bool all = true;
   bool refused = false;
   for (const client::Address& server : servers.addresses) {
     const Inquiry ask = [&](const std::string& word) {
-      return client::four_letter_word(server, word, std::chrono::milliseconds(context.timeout_ms()),
+      return client::four_letter_word(server, word, std::chrono::milliseconds(target.timeout_ms()),
                                       servers.tls.get());
     };
     const auto answer = ask(options.word);
     if (!answer) {
-      context.warn(answer.error());
+      target.console().warn(answer.error());
       all = false;
       continue;
     }
     if (const std::string why = why_no_answer(options.word, *answer, ask); !why.empty()) {
-      context.warn(server.text() + ": " + why);
+      target.console().warn(server.text() + ": " + why);
       refused = true;
       continue;
     }
     json[server.text()] = *answer;
-    if (context.out().is_json()) continue;
-    if (servers.addresses.size() > 1 && context.out().format() == Format::kTable) {
-      context.out().print_coloured_line({Cell("== " + server.text(), Colour::kTitle)});
+    if (target.console().is_json()) continue;
+    if (servers.addresses.size() > 1 && target.console().format() == Format::kTable) {
+      target.console().print_coloured_line({Cell("== " + server.text(), Colour::kTitle)});
     }
-    context.out().print_data(*answer);
-    if (!answer->ends_with('\n') && !answer->empty()) context.out().print_line("");
+    target.console().print_data(*answer);
+    if (!answer->ends_with('\n') && !answer->empty()) target.console().print_line("");
   }
-  if (context.out().is_json()) context.out().print_json(json);
+  if (target.console().is_json()) target.console().print_json(json);
   if (!all) return static_cast<int>(ExitCode::kUnreachable);
   return refused ? static_cast<int>(ExitCode::kFailed) : kDone;
 }

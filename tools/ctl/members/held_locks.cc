@@ -8,7 +8,7 @@ namespace topod::ctl {
 namespace {
 
 // The client address of each ZooKeeper session on these members, as far as they answer `cons`.
-std::map<int64_t, std::string> sessions_on(const Context& context, const std::set<uint32_t>& ids,
+std::map<int64_t, std::string> sessions_on(Console& console, const std::set<uint32_t>& ids,
                                            const Servers& servers,
                                            const std::vector<MemberReport>& reports) {
   std::map<int64_t, std::string> sessions;
@@ -16,7 +16,7 @@ std::map<int64_t, std::string> sessions_on(const Context& context, const std::se
     if (!report.id || !ids.contains(*report.id) || !report.answers()) continue;
     const auto text = ask_listing(report, "cons", servers.asking);
     if (!text && text.error().code == ExitCode::kForbidden) {
-      context.warn("the locks of Vitess were not checked on " + name_of(report) + ": " +
+      console.warn("the locks of Vitess were not checked on " + name_of(report) + ": " +
                    text.error().what);
     }
     for (const Connection& one : connections_in(text.value_or(""))) {
@@ -28,11 +28,11 @@ std::map<int64_t, std::string> sessions_on(const Context& context, const std::se
 
 // The locks in the Vitess topology that these sessions hold, with the address of each holder.
 Result<std::map<std::string, std::string>> locks_held_by(
-    Context& context, const std::map<int64_t, std::string>& sessions) {
+    const Target& target, const std::map<int64_t, std::string>& sessions) {
   std::map<std::string, std::string> locks;
   if (sessions.empty()) return locks;
-  Znodes& znodes = *TRY(context.znodes());
-  const std::string root = TRY(context.chosen_root());
+  Znodes& znodes = *TRY(target.znodes());
+  const std::string root = TRY(target.chosen_root());
   if (!TRY(znodes.is_there(root))) return locks;
   // The oldest ephemeral znode in a directory named `locks` holds that lock.
   std::map<std::string, Stat> holders;
@@ -51,12 +51,13 @@ Result<std::map<std::string, std::string>> locks_held_by(
 
 }  // namespace
 
-std::map<std::string, std::string> locks_held_on(Context& context, const std::set<uint32_t>& ids,
+std::map<std::string, std::string> locks_held_on(const Target& target,
+                                                 const std::set<uint32_t>& ids,
                                                  const Servers& servers,
                                                  const std::vector<MemberReport>& reports) {
-  auto locks = locks_held_by(context, sessions_on(context, ids, servers, reports));
+  auto locks = locks_held_by(target, sessions_on(target.console(), ids, servers, reports));
   if (locks) return std::move(*locks);
-  context.warn("the locks of Vitess were not checked: " + locks.error().what);
+  target.console().warn("the locks of Vitess were not checked: " + locks.error().what);
   return {};
 }
 

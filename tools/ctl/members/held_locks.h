@@ -14,7 +14,7 @@ namespace topod::ctl {
 // Returns the locks that ZooKeeper clients of these members hold, with the address of each holder.
 // A failure to check them is only a warning.
 [[nodiscard]] std::map<std::string, std::string> locks_held_on(
-    Context& context, const std::set<uint32_t>& ids, const Servers& servers,
+    const Target& target, const std::set<uint32_t>& ids, const Servers& servers,
     const std::vector<MemberReport>& reports);
 
 }  // namespace topod::ctl

@@ -159,7 +159,7 @@ std::string actual_cost_of(const std::vector<MemberReport>& reports,
                      tolerance_text(after.tolerated()), after.faults_text());
 }
 
-Result<void> await_safe_change(Context& context, const Znodes& znodes,
+Result<void> await_safe_change(const Target& target, const Znodes& znodes,
                                const state::Configuration& present,
                                const state::Configuration& wanted, bool yes, double wait_s) {
   const std::string planned_cost = cost_of(present, wanted);
@@ -171,7 +171,7 @@ Result<void> await_safe_change(Context& context, const Znodes& znodes,
   const auto addresses = client::parse_addresses(znodes.addresses());
   if (!addresses || std::ranges::all_of(before.voters(), stays)) return {};
   // The server that is removed is often a lost machine, which never answers.
-  const Servers servers{*addresses, nullptr, {context.short_timeout_ms(), znodes.tls()}};
+  const Servers servers{*addresses, nullptr, {target.short_timeout_ms(), znodes.tls()}};
   std::string why;
   std::string cost;
   const auto is_safe = [&](const std::vector<MemberReport>& reports) {
@@ -180,7 +180,7 @@ Result<void> await_safe_change(Context& context, const Znodes& znodes,
     cost = has_consent ? "" : actual_cost_of(reports, present, wanted);
     if (why.empty() && cost.empty()) return true;
     if (is_first && wait_s > 0) {
-      context.out().note("The change waits, because " + (why.empty() ? cost : why));
+      target.console().note("The change waits, because " + (why.empty() ? cost : why));
     }
     return false;
   };

@@ -49,7 +49,7 @@ class OutageTimer {
 // Gets consent to any loss of fault tolerance, unless `yes` has given it. If the change takes a
 // vote away, also waits until `why_not_change` has no objection. The leader cannot check that
 // itself, because it knows only its own links.
-[[nodiscard]] Result<void> await_safe_change(Context& context, const Znodes& znodes,
+[[nodiscard]] Result<void> await_safe_change(const Target& target, const Znodes& znodes,
                                              const state::Configuration& present,
                                              const state::Configuration& wanted, bool yes,
                                              double wait_s);

@@ -47,8 +47,8 @@ std::set<uint32_t> servers_to_stop(const CanStopOptions& options, const Servers&
   return {*local->id};
 }
 
-Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
-  const auto servers = TRY(find_servers(context));
+Result<int> run_can_stop(const Target& target, const CanStopOptions& options) {
+  const auto servers = TRY(find_servers(target));
   const client::Address& first = servers.addresses.front();
   const bool is_one_local =
       servers.asking.local != nullptr ||
@@ -85,7 +85,7 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
     const bool may_ask_here = report.config().restart_error().empty() && report.is_local;
     const std::string error =
         may_ask_here ? servers.asking.local->address_error() : report.config().restart_error();
-    if (!error.empty()) context.warn(name_of(report) + " would not start again: " + error);
+    if (!error.empty()) target.console().warn(name_of(report) + " would not start again: " + error);
   }
   const std::string why = why_not(reports);
   const std::string name =
@@ -94,17 +94,17 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
   Json json = {{"servers", ids}, {"canStop", why.empty()}};
   if (!why.empty()) json["why"] = why;
   if (why.empty()) {
-    for (const auto& [path, holder] : locks_held_on(context, ids, servers, reports)) {
-      context.warn(fmt::format(
+    for (const auto& [path, holder] : locks_held_on(target, ids, servers, reports)) {
+      target.console().warn(fmt::format(
           "ZooKeeper client {} holds the lock of {}. If that is Vitess without topoctl proxy, wait "
           "until it is released, because stopping its server can give the lock two holders",
           holder, path));
       json["locks"].push_back({{"path", path}, {"client", holder}});
     }
   }
-  context.out().print_done(why.empty() ? name + " can be stopped: the others keep a quorum"
-                                       : name + " must not be stopped now: " + why,
-                           json);
+  target.console().print_done(why.empty() ? name + " can be stopped: the others keep a quorum"
+                                          : name + " must not be stopped now: " + why,
+                              json);
   return why.empty() ? kDone : kFound;
 }
 
@@ -151,11 +151,11 @@ Result<std::optional<ServerId>> current_leader(Znodes& znodes) {
   return TRY(read_leader_move(send_leader_move(znodes, {.is_query = true}))).leader;
 }
 
-Result<LeaderMoveReply> request_transfer(Context& context, Znodes& znodes,
+Result<LeaderMoveReply> request_transfer(const Target& target, Znodes& znodes,
                                          const LeaderMoveRequest& move) {
   auto reply = send_leader_move(znodes, move);
   const auto is_denied = [&] { return !reply && reply.error().is(ErrorCode::kNoAuth); };
-  if (is_denied() && TRY(log_in_as_operator(znodes, context.options().topod_config))) {
+  if (is_denied() && TRY(log_in_as_operator(znodes, target.options().topod_config))) {
     reply = send_leader_move(znodes, move);
   }
   if (!is_denied()) return read_leader_move(reply);
@@ -167,10 +167,10 @@ Result<LeaderMoveReply> request_transfer(Context& context, Znodes& znodes,
 }
 
 // The leader once it is no longer `previous`; `previous` if the transfer was given up.
-Result<ServerId> await_new_leader(Context& context, Znodes& znodes, ServerId previous) {
+Result<ServerId> await_new_leader(const Target& target, Znodes& znodes, ServerId previous) {
   using std::chrono::steady_clock;
   const auto failed_at = steady_clock::now() + kTransferFailedAfter;
-  const auto deadline = failed_at + std::chrono::milliseconds(context.timeout_ms());
+  const auto deadline = failed_at + std::chrono::milliseconds(target.timeout_ms());
   while (true) {
     // A sync is answered only by a leader that has a quorum.
     const auto leader =
@@ -186,8 +186,8 @@ Result<ServerId> await_new_leader(Context& context, Znodes& znodes, ServerId pre
   }
 }
 
-Result<std::vector<MemberReport>> lagging_members(Context& context) {
-  auto servers = TRY(find_servers(context));
+Result<std::vector<MemberReport>> lagging_members(const Target& target) {
+  auto servers = TRY(find_servers(target));
   servers.asking.timeout_ms = std::min(servers.asking.timeout_ms, kAskLagTimeoutMs);
   auto reports = poll_members(servers, 0, [](const auto&) { return true; });
   // The link on which a member lags can also delay its answer beyond that short timeout.
@@ -200,32 +200,32 @@ Result<std::vector<MemberReport>> lagging_members(Context& context) {
   return reports;
 }
 
-Result<int> run_leader_move(Context& context, const LeaderMoveOptions& options) {
+Result<int> run_leader_move(const Target& target, const LeaderMoveOptions& options) {
   LeaderMoveRequest move;
   if (options.successor >= 0) move.successor = ServerId(static_cast<uint32_t>(options.successor));
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(target.znodes());
   // Tells a server without the extension from one that denies the permission.
   TRY(current_leader(*znodes));
-  const auto lagging = TRY(lagging_members(context));
+  const auto lagging = TRY(lagging_members(target));
   for (const MemberReport& member : lagging) {
     if (member.id != options.successor) continue;
     return failure(ExitCode::kFailed, "the leader was not moved: " + lag_text(member));
   }
-  const LeaderMoveReply reply = TRY(request_transfer(context, *znodes, move));
+  const LeaderMoveReply reply = TRY(request_transfer(target, *znodes, move));
   if (!reply.refusal.empty() || !reply.leader) {
     return failure(ExitCode::kFailed, "the leader was not moved: " + reply.refusal);
   }
   const uint32_t previous = reply.leader->value();
   if (reply.leader == move.successor) {
-    context.out().print_done(fmt::format("server {} is already the leader", previous),
-                             {{"leader", previous}, {"previous", previous}});
+    target.console().print_done(fmt::format("server {} is already the leader", previous),
+                                {{"leader", previous}, {"previous", previous}});
     return kDone;
   }
   for (const MemberReport& member : lagging) {
-    context.warn(lag_text(member) +
-                 ", so its clients must use other members until it has caught up");
+    target.console().warn(lag_text(member) +
+                          ", so its clients must use other members until it has caught up");
   }
-  const uint32_t leader = TRY(await_new_leader(context, *znodes, *reply.leader)).value();
+  const uint32_t leader = TRY(await_new_leader(target, *znodes, *reply.leader)).value();
   if (leader == previous) {
     return failure(ExitCode::kFailed,
                    fmt::format("server {} is still the leader, because {} could not take over "
@@ -240,7 +240,7 @@ Result<int> run_leader_move(Context& context, const LeaderMoveOptions& options) 
                    fmt::format("server {} was elected instead of server {}: run the command again",
                                leader, options.successor));
   }
-  context.out().print_done(
+  target.console().print_done(
       fmt::format("server {} is now the leader, in place of server {}", leader, previous),
       {{"leader", leader}, {"previous", previous}});
   return kDone;

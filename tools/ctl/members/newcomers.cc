@@ -61,7 +61,7 @@ std::string with_line(const std::string& word, const std::vector<MemberReport>& 
          line.substr(line.find('='), line.find('\n') - line.find('='));
 }
 
-Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
+Result<std::vector<std::string>> with_lines(const Target& target, Znodes& znodes,
                                             const state::Configuration& present,
                                             std::vector<std::string> words,
                                             std::chrono::steady_clock::time_point deadline) {
@@ -73,7 +73,7 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
   if (!servers) return failure(ExitCode::kUsage, servers.error());
   bool is_waiting = false;
   while (std::any_of(words.begin(), words.end(), is_unknown)) {
-    const auto reports = ask_members(*servers, {context.timeout_ms(), znodes.tls()});
+    const auto reports = ask_members(*servers, {target.timeout_ms(), znodes.tls()});
     for (auto word = words.begin(); word != words.end(); ++word) {
       if (!is_unknown(*word)) continue;
       const status::Member guest = guest_of(*number_alone(*word), reports);
@@ -100,7 +100,7 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
                          *missing + "=host:2888:3888;2181'" + refusals_in(reports));
     }
     if (!std::exchange(is_waiting, true)) {
-      context.out().note("Waiting until server " + *missing + " is connected.");
+      target.console().note("Waiting until server " + *missing + " is connected.");
     }
     std::this_thread::sleep_for(kAskAgainAfter);
   }

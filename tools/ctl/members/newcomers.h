@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/state/configuration.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
@@ -20,7 +20,7 @@ namespace topod::ctl {
 // The same for all words that name no member, each followed by the cell that its own file names.
 // Waits for those that have not been heard of yet, and fails as soon as `present` is outdated.
 [[nodiscard]] Result<std::vector<std::string>> with_lines(
-    Context& context, Znodes& znodes, const state::Configuration& present,
+    const Target& target, Znodes& znodes, const state::Configuration& present,
     std::vector<std::string> words, std::chrono::steady_clock::time_point deadline);
 
 }  // namespace topod::ctl

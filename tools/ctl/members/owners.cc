@@ -97,10 +97,10 @@ Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking
   return owners;
 }
 
-Owners find_owners(const Context& context, const Znodes& znodes) {
+Owners find_owners(const Target& target, const Znodes& znodes) {
   const auto servers = client::parse_addresses(znodes.addresses());
   if (znodes.is_past() || !servers) return {};
-  const Asking asking{context.short_timeout_ms(), znodes.tls()};
+  const Asking asking{target.short_timeout_ms(), znodes.tls()};
   return ask_owners(ask_members(*servers, asking), asking);
 }
 

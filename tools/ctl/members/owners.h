@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
@@ -63,6 +63,6 @@ struct Owners {
 [[nodiscard]] Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking,
                                 bool with_sessions = true);
 // Asks the members behind this connection, and does not wait long for a silent one.
-[[nodiscard]] Owners find_owners(const Context& context, const Znodes& znodes);
+[[nodiscard]] Owners find_owners(const Target& target, const Znodes& znodes);
 
 }  // namespace topod::ctl

@@ -48,7 +48,7 @@ std::string text_of_ids(const std::vector<uint32_t>& ids) {
   return fmt::format("{}", fmt::join(ids, ", "));
 }
 
-Result<int> show(Context& context, const recovery::ForcedRecovery& survivor) {
+Result<int> show(Console& console, const recovery::ForcedRecovery& survivor) {
   Json json;
   json["id"] = survivor.server.value();
   json["epoch"] = survivor.epoch.value();
@@ -60,7 +60,7 @@ Result<int> show(Context& context, const recovery::ForcedRecovery& survivor) {
     ids += (ids.empty() ? "" : ", ") + std::to_string(member.id.value());
   }
   json["hasUndecidedChange"] = survivor.has_undecided_change;
-  context.out().print_done(
+  console.print_done(
       fmt::format(
           "server {}: epoch {}, zxid {}, members {}{}", survivor.server.value(),
           survivor.epoch.value(), hex_number(survivor.last.value()), ids,
@@ -132,19 +132,19 @@ void give_to_owner(const std::string& folder) {
   }
 }
 
-Result<std::string> data_dir_to_recover(const Context& context, const RecoverOptions& options) {
+Result<std::string> data_dir_to_recover(const Target& target, const RecoverOptions& options) {
   if (!options.data_dir.empty()) return options.data_dir;
-  const std::string& named = context.options().topod_config;
+  const std::string& named = target.options().topod_config;
   const auto loaded = config::load_config(named.empty() ? usual_topod_config() : named, {},
                                           {.requires_client_port = false});
   if (loaded) return loaded->config.data_dir;
   return failure(ExitCode::kUsage, "--data-dir is required: " + to_string(loaded.error().front()));
 }
 
-Result<int> run_recover(Context& context, const RecoverOptions& options) {
-  const std::string data_dir = TRY(data_dir_to_recover(context, options));
+Result<int> run_recover(const Target& target, const RecoverOptions& options) {
+  const std::string data_dir = TRY(data_dir_to_recover(target, options));
   const auto survivor = TRY(recovery::plan_forced_recovery(data_dir));
-  if (options.show) return show(context, survivor);
+  if (options.show) return show(target.console(), survivor);
   if (options.lost.empty()) {
     return failure(
         ExitCode::kUsage,
@@ -164,9 +164,9 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
   Json json;
   json["id"] = survivor.server.value();
   json["kept"] = kept;
-  context.out().print_done("server " + id + " is now the only member; its old data is in " + kept,
-                           json);
-  context.out().note(
+  target.console().print_done(
+      "server " + id + " is now the only member; its old data is in " + kept, json);
+  target.console().note(
       "Start it. Then start the others with empty data directories, and add them with topoctl "
       "member add. Give new machines new ids, so that the lost servers learn of the recovery if "
       "they come back.");

@@ -58,10 +58,10 @@ bool is_chosen_observer(ServerId id, MemberAction action, const std::vector<std:
   });
 }
 
-void look_at_servers(Context& context, Znodes& znodes, Balancing& balancing) {
+void look_at_servers(const Target& target, Znodes& znodes, Balancing& balancing) {
   const auto servers = client::parse_addresses(znodes.addresses());
   if (!servers) return;
-  for (const MemberReport& report : ask_members(*servers, {context.timeout_ms(), znodes.tls()})) {
+  for (const MemberReport& report : ask_members(*servers, {target.timeout_ms(), znodes.tls()})) {
     if (!report.id) continue;
     if (report.mode() == status::LEADER) balancing.leader = ServerId(*report.id);
     if (!report.answers() && !report.is_unknown()) balancing.down.emplace(*report.id);
@@ -116,7 +116,7 @@ Result<void> prune_standby(Znodes& znodes, const Roster& present, const Roster& 
   });
 }
 
-Result<Roster> wanted_roster(Context& context, Znodes& znodes, const Roster& present,
+Result<Roster> wanted_roster(const Target& target, Znodes& znodes, const Roster& present,
                              MemberAction action, const std::vector<std::string>& words) {
   Roster wanted{.ensemble = TRY(edited_members(present.ensemble, action, words)),
                 .standby = present.standby};
@@ -127,7 +127,7 @@ Result<Roster> wanted_roster(Context& context, Znodes& znodes, const Roster& pre
   const bool balances = action == MemberAction::kAdd || action == MemberAction::kRemove;
   // A lost machine takes long to ask, so the servers are asked only if a role is to change.
   if (balances && balanced(wanted, balancing).standby != wanted.standby) {
-    look_at_servers(context, znodes, balancing);
+    look_at_servers(target, znodes, balancing);
     wanted = balanced(std::move(wanted), balancing);
     if (!wanted.standby.empty() && voters_of(wanted.ensemble).voters().empty()) {
       return failure(ExitCode::kUsage,

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/members/change.h"
 #include "tools/ctl/members/roles.h"
 
@@ -33,8 +33,8 @@ namespace topod::ctl {
                                          const Roster& wanted);
 
 // As `wanted_members`. Adding servers also promotes standbys; removing them promotes or demotes.
-[[nodiscard]] Result<Roster> wanted_roster(Context& context, Znodes& znodes, const Roster& present,
-                                           MemberAction action,
+[[nodiscard]] Result<Roster> wanted_roster(const Target& target, Znodes& znodes,
+                                           const Roster& present, MemberAction action,
                                            const std::vector<std::string>& words);
 
 }  // namespace topod::ctl

@@ -84,7 +84,7 @@ std::vector<std::string> roots_of(const MirrorCommandOptions& options) {
 }
 
 // What is missing above the roots. It is protected as what it stands in.
-Result<void> make_what_is_above(Context& context, MirrorSide& to,
+Result<void> make_what_is_above(Console& console, MirrorSide& to,
                                 const std::vector<std::string>& roots) {
   const auto znodes = TRY(to.connected());
   for (const std::string& root : roots) {
@@ -92,7 +92,7 @@ Result<void> make_what_is_above(Context& context, MirrorSide& to,
     const auto there = znodes->is_there(path);
     if (!there) return tl::unexpected(to.named(there.error()));
     if (*there) continue;
-    const auto acls = inherited_acls(context, *znodes, path);
+    const auto acls = inherited_acls(console, *znodes, path);
     if (!acls) return tl::unexpected(to.named(acls.error()));
     if (auto made = znodes->client().make_path(path, *acls); !made) {
       return tl::unexpected(to.named(made.error()));
@@ -106,9 +106,9 @@ Result<void> make_what_is_above(Context& context, MirrorSide& to,
 // Drives a mirror until it is cut over or ended, and tells how it goes.
 class MirrorRun {
  public:
-  MirrorRun(Context& context, MirrorSide& from, MirrorSide& to, Mirror& mirror,
+  MirrorRun(const Target& target, MirrorSide& from, MirrorSide& to, Mirror& mirror,
             const MirrorCommandOptions& options)
-      : context_(context), from_(from), to_(to), mirror_(mirror), options_(options) {}
+      : target_(target), from_(from), to_(to), mirror_(mirror), options_(options) {}
 
   // Compares what TO has already. Nothing is written if it differs, unless that is wanted.
   Result<void> check();
@@ -126,7 +126,7 @@ class MirrorRun {
   void report_equal(Zxid zxid);
   void report_failed_attempt(const std::string& why);
 
-  Context& context_;
+  const Target& target_;
   MirrorSide& from_;
   MirrorSide& to_;
   Mirror& mirror_;
@@ -166,7 +166,7 @@ Result<int> MirrorRun::follow() {
   if (options_.cut_over) {
     want_cut_over();
   } else {
-    context_.out().note(fmt::format(
+    target_.console().note(fmt::format(
         "`kill -USR1 {0}` compares both sides; `kill -USR2 {0}`, once the writers have stopped, "
         "cuts over",
         getpid()));
@@ -212,11 +212,11 @@ void MirrorRun::trouble(const std::string& what) {
   if (std::exchange(trouble_, what).empty()) trouble_since_ms_ = now_ms;
   if (is_trouble_told_ || now_ms < trouble_since_ms_ + kTroubleMs) return;
   is_trouble_told_ = true;
-  context_.warn(what + "; retrying");
+  target_.console().warn(what + "; retrying");
 }
 
 void MirrorRun::no_trouble() {
-  if (is_trouble_told_) context_.warn("both sides are reachable again");
+  if (is_trouble_told_) target_.console().warn("both sides are reachable again");
   is_trouble_told_ = false;
   trouble_.clear();
 }
@@ -232,7 +232,7 @@ void MirrorRun::report() {
   reported_written_ = stats.written;
   const auto behind_ms = mirror_.behind_ms();
   const std::string time = time_text(wall_ms() / 1'000);
-  Output& out = context_.out();
+  Output& out = target_.console();
   if (out.is_json()) {
     Json json;
     json["time"] = time;
@@ -268,7 +268,7 @@ void MirrorRun::report_comparison() {
   json["compared"] = mirror_.ledger().znodes().size();
   json["differing"] = differing;
   json["left"] = mirror_.ledger().differences();
-  Output& out = context_.out();
+  Output& out = target_.console();
   if (out.is_json()) {
     out.print_json_line(json);
   } else {
@@ -305,26 +305,28 @@ Result<bool> MirrorRun::advance_cut_over() {
                        ", for example " + ledger.first_difference());
   }
   if (const int64_t reaped = mirror_.ledger().stats().reaped; reaped > 0) {
-    context_.warn(count_text(static_cast<size_t>(reaped), "empty parent znode") +
-                  " disappeared from " + from_.name() +
-                  " during the cut-over. That is normal for containers; otherwise a client still "
-                  "deletes there");
+    target_.console().warn(
+        count_text(static_cast<size_t>(reaped), "empty parent znode") + " disappeared from " +
+        from_.name() +
+        " during the cut-over. That is normal for containers; otherwise a client still "
+        "deletes there");
   }
   report_equal(*zxid);
   return true;
 }
 
 void MirrorRun::report_failed_attempt(const std::string& why) {
-  context_.warn(fmt::format(
+  target_.console().warn(fmt::format(
       "not cut over: {}. The mirror keeps running; try again with `kill -USR2 {}`", why, getpid()));
-  if (context_.out().is_json()) context_.out().print_json_line({{"equal", false}, {"reason", why}});
-  context_.out().flush();
+  if (target_.console().is_json())
+    target_.console().print_json_line({{"equal", false}, {"reason", why}});
+  target_.console().flush();
 }
 
 void MirrorRun::report_equal(Zxid zxid) {
   const size_t znodes = mirror_.ledger().znodes().size();
   const Omissions omissions = mirror_.omissions();
-  Output& out = context_.out();
+  Output& out = target_.console();
   if (out.is_json()) {
     return out.print_json_line({{"equal", true},
                                 {"znodes", znodes},
@@ -334,26 +336,26 @@ void MirrorRun::report_equal(Zxid zxid) {
   out.print_line(fmt::format("{} equals {}: {} znodes, as of its zxid {}", options_.to,
                              options_.from, znodes, hex_number(zxid.value())));
   out.flush();
-  context_.warn(omissions.text());
+  target_.console().warn(omissions.text());
 }
 
-Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
-  auto from = TRY(MirrorSide::parse(context, options.from));
-  auto to = TRY(MirrorSide::parse(context, options.to));
-  TRY(check_cell(context, from.source(), to.source()));
+Result<int> run_mirror(const Target& target, const MirrorCommandOptions& options) {
+  auto from = TRY(MirrorSide::parse(target, options.from));
+  auto to = TRY(MirrorSide::parse(target, options.to));
+  TRY(check_cell(target, from.source(), to.source()));
   const std::vector<std::string> roots = roots_of(options);
   TRY(check_mirror_sides(from, to, roots, options.overwrite));
   MirrorOptions settings{.roots = roots, .overwrite = options.overwrite, .polls = options.poll};
   if (options.look_every_s > 0) {
     settings.scan_every_ms = static_cast<int64_t>(options.look_every_s * kSecond);
   }
-  Mirror mirror(context, from, to, std::move(settings));
-  MirrorRun run(context, from, to, mirror, options);
+  Mirror mirror(target, from, to, std::move(settings));
+  MirrorRun run(target, from, to, mirror, options);
   TRY(run.check());
-  TRY(make_what_is_above(context, to, roots));
+  TRY(make_what_is_above(target.console(), to, roots));
   auto ended = run.follow();
   if (const auto& held = mirror.ledger().held_acls(); !held.empty()) {
-    context.warn(fmt::format(
+    target.console().warn(fmt::format(
         "{}: a temporary ACL, which allows writes, remains on {}, for example {}. To replace it, "
         "start the mirror again with --overwrite",
         to.name(), count_text(held.size(), "znode"), to.path_of(held.begin()->first)));

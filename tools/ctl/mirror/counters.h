@@ -20,8 +20,8 @@ namespace topod::ctl {
 
 class MirrorCounters {
  public:
-  MirrorCounters(const Context& context, MirrorSide& from, MirrorSide& to, MirrorLedger& ledger)
-      : from_(from), to_(to), ledger_(ledger), raiser_(context) {}
+  MirrorCounters(const Target& target, MirrorSide& from, MirrorSide& to, MirrorLedger& ledger)
+      : from_(from), to_(to), ledger_(ledger), raiser_(target) {}
 
   // Does the next part of a pass, and returns false if there is none now. The target has all
   // changes from before `complete_ms`. A mirror without events gives the start of its last scan.

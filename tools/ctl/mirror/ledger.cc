@@ -111,12 +111,12 @@ void MirrorLedger::note_client_write(const std::string& side, std::string path) 
 }
 
 void MirrorLedger::warn(const std::string& what) {
-  if (++warnings_ <= kWarningsMax) context_.warn(what);
+  if (++warnings_ <= kWarningsMax) target_.console().warn(what);
 }
 
 void MirrorLedger::end_of_period() {
   if (warnings_ > kWarningsMax) {
-    context_.warn("and " + std::to_string(warnings_ - kWarningsMax) + " more");
+    target_.console().warn("and " + std::to_string(warnings_ - kWarningsMax) + " more");
   }
   warnings_ = 0;
 }

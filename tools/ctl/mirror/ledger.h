@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 
@@ -82,7 +82,7 @@ class MirrorLedger {
     std::string path;
   };
 
-  explicit MirrorLedger(const Context& context) : context_(context) {}
+  explicit MirrorLedger(const Target& target) : target_(target) {}
 
   [[nodiscard]] std::map<std::string, Entry>& znodes() { return entries_; }
   // Returns null for an unknown znode.
@@ -144,7 +144,7 @@ class MirrorLedger {
  private:
   void set_state(const std::string& relative, State state);
 
-  const Context& context_;
+  const Target& target_;
   std::map<std::string, Entry> entries_;
   std::map<std::string, std::string> different_;     // reasons by path
   std::map<std::string, std::string> low_counters_;  // reasons by path

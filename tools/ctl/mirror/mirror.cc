@@ -20,15 +20,15 @@ constexpr size_t kQueuedEventsMax = 500'000;
 
 }  // namespace
 
-Mirror::Mirror(Context& context, MirrorSide& from, MirrorSide& to, MirrorOptions options)
-    : context_(context),
+Mirror::Mirror(const Target& target, MirrorSide& from, MirrorSide& to, MirrorOptions options)
+    : target_(target),
       from_(from),
       to_(to),
       options_(std::move(options)),
-      ledger_(context),
+      ledger_(target),
       writer_(from, to, ledger_, options_.roots, options_.overwrite),
       scan_(from, to, ledger_, options_.roots),
-      counters_(context, from, to, ledger_) {
+      counters_(target, from, to, ledger_) {
   scan_.begin_target();
 }
 
@@ -105,8 +105,9 @@ Result<void> Mirror::begin_session(Znodes& znodes) {
   is_watching_ = false;
   if (!options_.polls) is_watching_ = TRY(from_.named(add_watches(znodes)));
   if (!options_.polls && !is_watching_ && session_ == 0) {
-    context_.warn(from_.name() + " has no recursive watches: scanning everything every " +
-                  std::to_string(options_.scan_every_ms.value_or(kPollEveryMs) / 1'000) + " s");
+    target_.console().warn(from_.name() + " has no recursive watches: scanning everything every " +
+                           std::to_string(options_.scan_every_ms.value_or(kPollEveryMs) / 1'000) +
+                           " s");
   }
   session_ = from_.sessions();
   scan_after_gap();
@@ -129,7 +130,8 @@ Result<void> Mirror::must_not_have_lost_data(int64_t zxid) {
     if (!stat && session_ > 0 && ledger_.may_be_missing(root)) continue;
     // A rollback has the paths of the first mirror, although one may have been reaped since.
     if (!stat && has_any && options_.overwrite && ledger_.find(root) == nullptr) {
-      context_.warn("neither side has " + from_.path_of(root) + ". It is mirrored once it exists");
+      target_.console().warn("neither side has " + from_.path_of(root) +
+                             ". It is mirrored once it exists");
       continue;
     }
     if (!stat) {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/mirror/counters.h"
 #include "tools/ctl/mirror/ledger.h"
 #include "tools/ctl/mirror/scan.h"
@@ -33,7 +33,7 @@ struct MirrorOptions {
 class Mirror {
  public:
   // The mirror first compares only what the target already has.
-  Mirror(Context& context, MirrorSide& from, MirrorSide& to, MirrorOptions options);
+  Mirror(const Target& target, MirrorSide& from, MirrorSide& to, MirrorOptions options);
   // Starts copying the source and following its changes.
   void follow();
 
@@ -76,7 +76,7 @@ class Mirror {
   void scan_after_gap();
   [[nodiscard]] Result<void> continue_scan();
 
-  Context& context_;
+  const Target& target_;
   MirrorSide& from_;
   MirrorSide& to_;
   const MirrorOptions options_;

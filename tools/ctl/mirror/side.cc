@@ -17,7 +17,7 @@ namespace {
 constexpr int64_t kAbandonSessionMs = 10'000;
 }  // namespace
 
-Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) {
+Result<MirrorSide> MirrorSide::parse(const Target& target, const std::string& word) {
   if (word.starts_with("file:") || word.starts_with('.')) {
     return failure(ExitCode::kUsage,
                    "'" + word +
@@ -29,13 +29,13 @@ Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) 
   std::error_code hidden;
   if (source.kind == Source::Kind::kFile || is_url(word) ||
       std::filesystem::is_socket(word, hidden)) {
-    source = TRY(parse_servers(context, word));
+    source = TRY(parse_servers(target, word));
   }
   if (const std::string trouble = path_trouble(source.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, word + ": " + trouble);
   }
   std::string name = source.kind == Source::Kind::kNamed && !has_path ? source.servers : word;
-  return MirrorSide(context, std::move(source), std::move(name));
+  return MirrorSide(target, std::move(source), std::move(name));
 }
 
 Result<Znodes*> MirrorSide::connected() {
@@ -53,17 +53,17 @@ Result<Znodes*> MirrorSide::connect() {
     const bool is_recent = now_ms - lost_ms_.value_or(now_ms) < kAbandonSessionMs;
     if (is_recent && !is_final(znodes_->client().state())) return current;
     lost_ms_.reset();
-    context_->connections().drop(*znodes_);
+    target_->connections().drop(*znodes_);
     znodes_ = nullptr;
   }
-  auto opened = ctl::connect(*context_, source_);
+  auto opened = ctl::connect(*target_, source_);
   if (!opened && sessions_ == 0 && source_.kind == Source::Kind::kServers) {
     Failure& why = opened.error();
     if (why.code == ExitCode::kUnreachable && name_.find_first_of(":,./") == std::string::npos) {
       return failure(ExitCode::kUsage, name_ + " names no servers that answer (" + why.what +
                                            "). For a context, write " + name_ + ":");
     }
-    if (context_->tls().value_or(nullptr))
+    if (target_->tls().value_or(nullptr))
       why.what += ". If only one side uses TLS, give each side a context";
   }
   znodes_ = TRY(named(opened));

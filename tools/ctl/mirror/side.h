@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/interruption.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/transfer/source.h"
 
@@ -27,7 +27,7 @@ namespace topod::ctl {
 class MirrorSide {
  public:
   // `word` is any form of --servers or CONTEXT:, optionally with a path.
-  [[nodiscard]] static Result<MirrorSide> parse(Context& context, const std::string& word);
+  [[nodiscard]] static Result<MirrorSide> parse(const Target& target, const std::string& word);
 
   // Opens a session, unless the last one is connected or has lost its connection only recently.
   [[nodiscard]] Result<Znodes*> connect();
@@ -80,13 +80,13 @@ class MirrorSide {
   }
 
  private:
-  MirrorSide(Context& context, Source source, std::string name)
-      : context_(&context), source_(std::move(source)), name_(std::move(name)) {}
+  MirrorSide(const Target& target, Source source, std::string name)
+      : target_(&target), source_(std::move(source)), name_(std::move(name)) {}
 
   using Replies = std::vector<client::Result<client::Reply>>;
   [[nodiscard]] Result<Replies> ask(std::vector<client::Request> requests);
 
-  Context* context_;
+  const Target* target_;
   Source source_;
   std::string name_;
   Znodes* znodes_ = nullptr;  // the last session

@@ -32,34 +32,34 @@ Result<Above> find_above(Znodes& znodes, const std::string& path) {
 
 }  // namespace
 
-Result<Acls> inherited_acls(Context& context, Znodes& znodes, const std::string& path) {
+Result<Acls> inherited_acls(Console& console, Znodes& znodes, const std::string& path) {
   auto above = TRY(find_above(znodes, path));
   if (above.why.empty()) return std::move(above.acls);
-  context.warn(above.why + "; so " + path + " does not inherit it, and is open to " +
+  console.warn(above.why + "; so " + path + " does not inherit it, and is open to " +
                (znodes.has_identity() ? "these credentials alone" : "everybody"));
   return znodes.own_acls();
 }
 
-Result<Acls> queue_acls(Context& context, Znodes& znodes, const std::string& queue) {
+Result<Acls> queue_acls(Console& console, Znodes& znodes, const std::string& queue) {
   auto above = TRY(find_above(znodes, join_path(queue, "place")));
   if (above.why.empty()) return std::move(above.acls);
-  context.warn(above.why + "; so this client's znode in " + queue + " is open to everybody");
+  console.warn(above.why + "; so this client's znode in " + queue + " is open to everybody");
   return Acls();
 }
 
-Result<client::Created> create_with_parents(Context& context, Znodes& znodes,
+Result<client::Created> create_with_parents(Console& console, Znodes& znodes,
                                             const std::string& path, const client::Data& data,
                                             CreateOptions options, AclFrom from) {
   Acls above;
   if (from != AclFrom::kOptions) {
-    above = TRY(inherited_acls(context, znodes, path));
+    above = TRY(inherited_acls(console, znodes, path));
     options.acls = from == AclFrom::kAboveForFile ? client::file_acls(above) : above;
   }
   const client::Request request = client::create_request(path, bytes_of(data), options);
   auto reply = znodes.call(request);
   if (!reply && reply.error().code == ExitCode::kNotFound) {
     const std::string parent = path.substr(0, path.rfind('/'));
-    if (above.empty()) above = TRY(inherited_acls(context, znodes, parent));
+    if (above.empty()) above = TRY(inherited_acls(console, znodes, parent));
     TRY(znodes.client().make_path(parent, above));
     reply = znodes.call(request);
   }

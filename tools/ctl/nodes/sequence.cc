@@ -176,7 +176,7 @@ std::string CounterGoal::low_text() const {
       path, is_exact ? fmt::format("number {}", current) : "an unknown number", next, refusal);
 }
 
-Result<std::vector<CounterGoal>> predict_low_counters(const Context& context, Znodes& znodes,
+Result<std::vector<CounterGoal>> predict_low_counters(Console& console, Znodes& znodes,
                                                       std::vector<CounterGoal> goals) {
   int64_t to_count = 0;
   for (const CounterGoal& goal : goals) {
@@ -190,7 +190,7 @@ Result<std::vector<CounterGoal>> predict_low_counters(const Context& context, Zn
     std::erase_if(goals,
                   [](const auto& goal) { return goal.next <= state::counter_max(goal.path); });
   } else if (to_count >= kReportedRemainder) {
-    context.warn(fmt::format(
+    console.warn(fmt::format(
         "{} cannot set sequence counters (topod needs feature level 7), so a child would be "
         "created and deleted {} times",
         znodes.addresses(), to_count));
@@ -286,7 +286,7 @@ void CounterRaiser::report_progress(const Znodes& znodes, std::span<const Counte
   next_report_ms_ = client::monotonic_ms() + kCountingReportMs;
   const double ms_each = static_cast<double>(counting_ms_) / static_cast<double>(counted_);
   const CounterGoal& first = *std::ranges::find_if(goals, &CounterGoal::is_open);
-  context_.warn(fmt::format(
+  target_.console().warn(fmt::format(
       "{} cannot set sequence counters (topod needs feature level 7), so they are counted up: {} "
       "is at {} of {}; about {} left{}",
       znodes.addresses(), first.path, first.current, first.next,

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
@@ -52,7 +52,7 @@ struct CounterGoal {
 
 // Tells, without a change, which counters this server cannot raise, and warns if it would have to
 // count up for long. Permissions are not checked.
-[[nodiscard]] Result<std::vector<CounterGoal>> predict_low_counters(const Context& context,
+[[nodiscard]] Result<std::vector<CounterGoal>> predict_low_counters(Console& console,
                                                                     Znodes& znodes,
                                                                     std::vector<CounterGoal> goals);
 
@@ -62,8 +62,8 @@ struct CounterGoal {
 class CounterRaiser {
  public:
   // `advice` is appended to each report of progress.
-  explicit CounterRaiser(const Context& context, std::string advice = "")
-      : context_(context), advice_(std::move(advice)) {}
+  explicit CounterRaiser(const Target& target, std::string advice = "")
+      : target_(target), advice_(std::move(advice)) {}
 
   // Does a bounded part of the work, and updates the goals. It may be repeated after a failure.
   [[nodiscard]] Result<void> step(Znodes& znodes, std::span<CounterGoal> goals);
@@ -74,7 +74,7 @@ class CounterRaiser {
   [[nodiscard]] Result<void> count_up(Znodes& znodes, const std::vector<CounterGoal*>& goals);
   void report_progress(const Znodes& znodes, std::span<const CounterGoal> goals);
 
-  const Context& context_;
+  const Target& target_;
   const std::string advice_;
   // This number is appended to the child's name, once a client's znode has had that name.
   int64_t name_conflicts_ = 0;

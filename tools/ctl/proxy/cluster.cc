@@ -173,7 +173,7 @@ void Cluster::try_endpoints(const client::Address& address) {
       objection.empty() ? answered(endpoint, has_quorum, view) : failed(endpoint, objection);
     };
     probes_[endpoint] = std::make_unique<Probe>(
-        dialer_, Target{address.host, endpoint}, certificate(),
+        dialer_, MemberAddress{address.host, endpoint}, certificate(),
         Probe::Handlers{[this, endpoint] { return handshake_time(endpoint); }, answer,
                         [this, endpoint](const std::string& why) { failed(endpoint, why); }});
   }
@@ -289,7 +289,7 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   handlers_.changed();
 }
 
-void Cluster::replace_member(const Target& target, const std::optional<View>& view) {
+void Cluster::replace_member(const MemberAddress& target, const std::optional<View>& view) {
   if (member_) {
     member_->is_left = !kept_.contains(member_->target.endpoint);
     metrics_.member_changes.Increment();

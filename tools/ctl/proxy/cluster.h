@@ -28,7 +28,7 @@ inline constexpr auto kBriefSearch = 2s;
 
 // A member that has been chosen. Each connection to that member holds a reference.
 struct Choice {
-  Target target;
+  MemberAddress target;
   // A leader knows of all session activity that the member saw before this time.
   Clock::time_point contact = {};
   // The connections to this member must be closed.
@@ -127,7 +127,7 @@ class Cluster {
   void answered(const tcp::endpoint& endpoint, bool has_quorum, const std::optional<View>& view);
   void compare(const tcp::endpoint& endpoint, const std::optional<View>& view);
   void choose(const tcp::endpoint& endpoint, const std::optional<View>& view);
-  void replace_member(const Target& target, const std::optional<View>& view);
+  void replace_member(const MemberAddress& target, const std::optional<View>& view);
   void follow(const View& view);
   void failed(const tcp::endpoint& endpoint, const std::string& why);
   void fall_back(const Probe& refused, const std::string& why);

@@ -52,7 +52,7 @@ Result<uid_t> user_number(const std::string& user) {
 // Clients act with the proxy's identity, so topoctl's defaults, which are often those of an
 // administrator, do not apply.
 Result<void> check_servers(const GlobalOptions& given) {
-  if (given.servers.empty() && given.sphere.empty()) {
+  if (given.servers.empty() && given.context.empty()) {
     return failure(ExitCode::kUsage,
                    "the proxy does not use default servers or credentials: give --servers, and for "
                    "TLS a certificate from `topoctl client`");
@@ -65,8 +65,8 @@ Result<void> check_servers(const GlobalOptions& given) {
   return {};
 }
 
-Result<int> run_proxy(Context& context, const ProxyOptions& given) {
-  TRY(check_servers(context.options()));
+Result<int> run_proxy(const Target& target, const ProxyOptions& given) {
+  TRY(check_servers(target.options()));
   proxy::Options options;
   options.listen = TRY(listening_address("--listen", given.listen, "127.0.0.1"));
   if (!is_loopback(options.listen.host)) {
@@ -81,17 +81,17 @@ Result<int> run_proxy(Context& context, const ProxyOptions& given) {
     const uid_t number = TRY(user_number(user));
     options.users.insert(number);
   }
-  const std::string servers = TRY(context.global_addresses());
+  const std::string servers = TRY(target.global_addresses());
   auto addresses = client::parse_addresses(servers);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  if (context.local_server() != nullptr ||
+  if (target.local_server() != nullptr ||
       std::ranges::any_of(*addresses, &client::Address::is_local)) {
     return failure(ExitCode::kUsage,
                    "the socket of a server would make every client the superuser: give HOST:PORT");
   }
   options.servers = std::move(*addresses);
-  options.tls = TRY(context.tls());
-  options.root = TRY(context.root());
+  options.tls = TRY(target.tls());
+  options.root = TRY(target.root());
   options.cache_file = cache_file("proxy", to_string(options.listen));
   // Each client takes two descriptors.
   if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {

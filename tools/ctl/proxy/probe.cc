@@ -61,7 +61,7 @@ void Dialer::reload() {
                    {{"why", error}});
 }
 
-Probe::Probe(Dialer& dialer, Target target, Certificate certificate, Handlers handlers)
+Probe::Probe(Dialer& dialer, MemberAddress target, Certificate certificate, Handlers handlers)
     : dialer_(dialer),
       target_(std::move(target)),
       certificate_(std::move(certificate)),

@@ -51,7 +51,7 @@ struct Certificate {
   uint64_t number = 0;                     // increases with each renewal
 
   // Starts TLS on a stream that has connected to this target.
-  void secure(Stream& stream, const Target& target) const {
+  void secure(Stream& stream, const MemberAddress& target) const {
     if (tls) stream.start_tls(*tls, target.host);
   }
 };
@@ -91,9 +91,9 @@ class Probe {
     std::function<void(const std::string& why)> failed;
   };
 
-  Probe(Dialer& dialer, Target target, Certificate certificate, Handlers handlers);
+  Probe(Dialer& dialer, MemberAddress target, Certificate certificate, Handlers handlers);
 
-  [[nodiscard]] const Target& target() const { return target_; }
+  [[nodiscard]] const MemberAddress& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
   [[nodiscard]] int64_t distance_us() const { return stream_.distance_us(); }
@@ -131,7 +131,7 @@ class Probe {
   void fail(const std::string& why) const;
 
   Dialer& dialer_;
-  const Target target_;
+  const MemberAddress target_;
   const Certificate certificate_;
   const Handlers handlers_;
   Timer timer_;

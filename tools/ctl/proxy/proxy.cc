@@ -15,7 +15,7 @@
 #include "server/system/service_manager.h"
 #include "server/tls/expiry.h"
 #include "tools/client/connection.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/proxy/port.h"
 #include "tools/ctl/proxy/status_socket.h"
 

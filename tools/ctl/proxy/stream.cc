@@ -27,7 +27,7 @@ void set_tcp_option(tcp::socket& socket, int option, int value) {
 
 }  // namespace
 
-std::string Target::text() const { return to_string(HostPort{host, endpoint.port()}); }
+std::string MemberAddress::text() const { return to_string(HostPort{host, endpoint.port()}); }
 
 // Operations under way keep this alive.
 struct Stream::State : std::enable_shared_from_this<State> {

@@ -18,7 +18,7 @@ namespace topod::ctl::proxy {
 using asio::ip::tcp;
 
 // One address of a member.
-struct Target {
+struct MemberAddress {
   std::string host;  // the name that its certificate must have
   tcp::endpoint endpoint;
   [[nodiscard]] std::string text() const;

@@ -97,9 +97,9 @@ Result<Json> call_any_gateway(const Znodes& znodes, int64_t timeout_ms, std::str
 // A transfer may take minutes, so shorter requests first show that the server is reachable. They
 // also reveal an older topod without a quorum, which would send its stale data. A server that does
 // not answer mntr gets the benefit of the doubt.
-Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& server,
+Result<ClusterIdentity> probe_server(const Target& target, const GatewayServer& server,
                                      const char* advice_without_quorum) {
-  const Asking asking{context.timeout_ms(), server.tls};
+  const Asking asking{target.timeout_ms(), server.tls};
   MemberReport report = ask_member(server.address, asking, UpTo::kMetrics);
   if (report.error)
     return failure(ExitCode::kUnreachable, report.address + ": " + report.unreachable);
@@ -113,7 +113,7 @@ Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& serv
     report = ask_member(server.address, asking);
     if (!report.status.has_config()) return {};
   }
-  const ClusterIdentity expected = context.expected_identity();
+  const ClusterIdentity expected = target.expected_identity();
   const ClusterIdentity found = report.cluster();
   if (expected.empty() || found.id == expected.id) return found;
   return failure(ExitCode::kConflict, server.address.text() + " is a server of " +
@@ -123,22 +123,22 @@ Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& serv
 
 }  // namespace
 
-Result<void> download_from_any(Context& context, const std::string& servers,
+Result<void> download_from_any(const Target& target, const std::string& servers,
                                const char* advice_without_quorum, const DownloadFrom& download) {
   const auto addresses = client::parse_addresses(servers);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  const auto tls = TRY(context.tls());
+  const auto tls = TRY(target.tls());
   const int64_t idle_ms =
-      context.options().is_timeout_explicit ? context.timeout_ms() : kDownloadIdleMs;
+      target.options().is_timeout_explicit ? target.timeout_ms() : kDownloadIdleMs;
   Failure all{ExitCode::kUnreachable, ""};
   for (const client::Address& address : *addresses) {
     const GatewayServer server{address, tls.get(), idle_ms};
     bool is_final = false;
     auto done =
-        probe_server(context, server, advice_without_quorum).and_then([&](const auto& found) {
+        probe_server(target, server, advice_without_quorum).and_then([&](const auto& found) {
           return download(server, found, is_final);
         });
-    context.show_progress("");
+    target.console().show_progress("");
     if (done || is_final) return done;
     if (done.error().code != ExitCode::kUnreachable) all.code = done.error().code;
     all.what += (all.what.empty() ? "" : "; ") + done.error().what;

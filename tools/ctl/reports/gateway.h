@@ -10,7 +10,7 @@
 #include "tools/client/address.h"
 #include "tools/ctl/base/json.h"
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
@@ -32,7 +32,7 @@ struct GatewayServer {
 // or sets `is_final`. The identity is empty outside a deployment.
 using DownloadFrom =
     std::function<Result<void>(const GatewayServer&, const ClusterIdentity&, bool& is_final)>;
-[[nodiscard]] Result<void> download_from_any(Context& context, const std::string& servers,
+[[nodiscard]] Result<void> download_from_any(const Target& target, const std::string& servers,
                                              const char* advice_without_quorum,
                                              const DownloadFrom& download);
 

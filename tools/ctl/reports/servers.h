@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/reports/discovery.h"
 
 namespace topod::ctl {
@@ -16,15 +16,15 @@ struct Servers {
   Asking asking;
 };
 
-[[nodiscard]] inline Result<Servers> find_servers(Context& context) {
-  const auto list = TRY(context.addresses());
+[[nodiscard]] inline Result<Servers> find_servers(const Target& target) {
+  const auto list = TRY(target.addresses());
   auto addresses = client::parse_addresses(list);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  const auto tls = TRY(context.tls());
+  const auto tls = TRY(target.tls());
   return Servers{
       std::move(*addresses),
       tls,
-      {context.timeout_ms(), tls.get(), context.local_server(), context.expected_identity()}};
+      {target.timeout_ms(), tls.get(), target.local_server(), target.expected_identity()}};
 }
 
 }  // namespace topod::ctl

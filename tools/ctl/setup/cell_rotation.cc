@@ -16,7 +16,7 @@ namespace {
 // The reports of the members that serve, if all of them have this CA. A member that is down takes
 // its part in a rekey when it returns.
 Result<std::vector<MemberReport>> members_with_ca(Cluster& cluster, const std::string& ca) {
-  const Servers servers = TRY(find_servers(cluster.context));
+  const Servers servers = TRY(find_servers(cluster.target));
   std::vector<MemberReport> reports = ask_members(servers.addresses, servers.asking);
   std::erase_if(reports, [](const MemberReport& one) { return !one.status.has_metrics(); });
   if (reports.empty()) return failure(ExitCode::kUnreachable, cluster.name + " does not answer");
@@ -27,8 +27,8 @@ Result<std::vector<MemberReport>> members_with_ca(Cluster& cluster, const std::s
   return reports;
 }
 
-Result<join::ClientList> clients_of(Context& context) {
-  return read_clients(*TRY(context.znodes()));
+Result<join::ClientList> clients_of(const Target& target) {
+  return read_clients(*TRY(target.znodes()));
 }
 
 }  // namespace
@@ -44,8 +44,8 @@ void Retirement::add_connections(const MemberReport& report, const std::string& 
   }
 }
 
-Result<std::string> why_cells_lag(Context& context, const std::string& ca) {
-  auto clusters = TRY(find_clusters(context));
+Result<std::string> why_cells_lag(const Target& target, const std::string& ca) {
+  auto clusters = TRY(find_clusters(target));
   std::vector<std::string> reasons;
   for (const auto& members :
        for_each_cluster(clusters, [&](Cluster& one) { return members_with_ca(one, ca); })) {
@@ -62,17 +62,17 @@ std::vector<std::string> clients_of_old_cas(const join::ClientList& list, const 
   return names;
 }
 
-Result<void> add_retirement_in_cells(Context& context, const std::string& ca,
+Result<void> add_retirement_in_cells(const Target& target, const std::string& ca,
                                      Retirement& retirement) {
-  auto clusters = TRY(find_clusters(context));
-  const auto global = TRY(clients_of(context));
+  auto clusters = TRY(find_clusters(target));
+  const auto global = TRY(clients_of(target));
   const auto examine = [&](Cluster& one) -> Result<Retirement> {
     Retirement found;
     if (one.cells.empty()) return found;
     for (const MemberReport& report : TRY(members_with_ca(one, ca))) {
       found.add_connections(report, one.name);
     }
-    found.clients = clients_of_old_cas(TRY(clients_of(one.context)), ca);
+    found.clients = clients_of_old_cas(TRY(clients_of(one.target)), ca);
     return found;
   };
   for (const auto& found : for_each_cluster(clusters, examine)) {
@@ -102,23 +102,23 @@ Result<std::vector<std::string>> retire_predecessors(Znodes& znodes, const std::
   return locked_out;
 }
 
-Result<std::vector<std::string>> retire_in_cells(Context& context, const std::string& ca) {
-  auto clusters = TRY(find_clusters(context));
+Result<std::vector<std::string>> retire_in_cells(const Target& target, const std::string& ca) {
+  auto clusters = TRY(find_clusters(target));
   const auto results = for_each_cluster(clusters, [&](Cluster& one) -> Result<void> {
     if (one.cells.empty()) return {};
     // The name of a CA that the cell does not know would readmit the CAs that it has retired.
     TRY(members_with_ca(one, ca));
-    Znodes& znodes = *TRY(one.context.znodes());
+    Znodes& znodes = *TRY(one.target.znodes());
     TRY(retire_predecessors(znodes, ca));
-    static_cast<void>(await_enforcement(one.context, one.name));  // It warns of missing members.
+    static_cast<void>(await_enforcement(one.target, one.name));  // It warns of missing members.
     return {};
   });
   std::vector<std::string> missed;
   for (size_t i = 0; i < clusters.size(); ++i) {
     if (results[i]) continue;
     missed.push_back(clusters[i].name);
-    context.warn("the old CA was not retired in " + clusters[i].name + ": " +
-                 results[i].error().what);
+    target.console().warn("the old CA was not retired in " + clusters[i].name + ": " +
+                          results[i].error().what);
   }
   return missed;
 }

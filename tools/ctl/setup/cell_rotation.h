@@ -18,7 +18,7 @@
 namespace topod::ctl {
 
 // Why not all ensembles are known to have this CA, as a sentence; empty if they all have it.
-[[nodiscard]] Result<std::string> why_cells_lag(Context& context, const std::string& ca);
+[[nodiscard]] Result<std::string> why_cells_lag(const Target& target, const std::string& ca);
 
 // What retiring the predecessors of a CA would cut off.
 struct Retirement {
@@ -39,14 +39,14 @@ struct Retirement {
 [[nodiscard]] std::vector<std::string> clients_of_old_cas(const join::ClientList& list,
                                                           const std::string& ca);
 // Adds what the cells that answer know.
-[[nodiscard]] Result<void> add_retirement_in_cells(Context& context, const std::string& ca,
+[[nodiscard]] Result<void> add_retirement_in_cells(const Target& target, const std::string& ca,
                                                    Retirement& retirement);
 
 // Retires the predecessors of `ca` in one ensemble, and returns the clients that this locks out.
 [[nodiscard]] Result<std::vector<std::string>> retire_predecessors(Znodes& znodes,
                                                                    const std::string& ca);
 // The same in each cell that has this CA. Warns of the others, and returns their names.
-[[nodiscard]] Result<std::vector<std::string>> retire_in_cells(Context& context,
+[[nodiscard]] Result<std::vector<std::string>> retire_in_cells(const Target& target,
                                                                const std::string& ca);
 
 }  // namespace topod::ctl

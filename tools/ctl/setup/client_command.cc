@@ -91,8 +91,8 @@ void declare_client(CLI::App& app, ClientOptions& options) {
   CLI::Option* password = app.add_flag("--password", options.has_password,
                                        "issue a password in NAME.auth instead of a certificate")
                               ->excludes(days);
-  CLI::Option* context = app.add_flag("--save-context", options.adds_context,
-                                      "also add the client to ~/.config/topoctl/config");
+  CLI::Option* target = app.add_flag("--save-context", options.adds_context,
+                                     "also add the client to ~/.config/topoctl/config");
   CLI::Option* revoke =
       app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
           ->excludes(days, out, password);
@@ -110,7 +110,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
           ->type_name("/NAME")
           ->check([](const std::string& text) { return tls::trouble_with_prefix(text); })
           ->excludes(password);
-  for (CLI::Option* option : {days, out, password, context, revoke, ensure, prefix})
+  for (CLI::Option* option : {days, out, password, target, revoke, ensure, prefix})
     option->needs(name);
   CLI::Option* flags =
       app.add_option("--flags", options.program,
@@ -120,7 +120,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
               std::vector<std::string>(kClientPrograms.begin(), kClientPrograms.end()),
               CLI::ignore_case))
           ->needs(name)
-          ->excludes(days, context, revoke, ensure, prefix);
+          ->excludes(days, target, revoke, ensure, prefix);
   std::vector<CLI::Option*> others = {revoke, flags};
   for (const auto& [access, help] : kAccessOptions) {
     CLI::Option* flag = app.add_flag_callback(
@@ -136,21 +136,21 @@ void declare_client(CLI::App& app, ClientOptions& options) {
 }
 
 // The global root in the printed Vitess flags. A confined client needs one inside its prefix.
-std::string vitess_root(const Context& context, const ClientOptions& options) {
-  if (!context.options().root.empty()) return context.options().root;
+std::string vitess_root(const Target& target, const ClientOptions& options) {
+  if (!target.options().root.empty()) return target.options().root;
   return options.prefix.empty() ? kDefaultRoot : options.prefix + "/global";
 }
 
 // The members of each cell, or else the addresses by which the cell is known.
-Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(Context& context,
+Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(const Target& target,
                                                           const config::Config& settings) {
-  auto clusters = TRY(find_clusters(context));
+  auto clusters = TRY(find_clusters(target));
   std::erase_if(clusters, [](const Cluster& one) { return !one.identity.is_cell(); });
   return for_each_cluster(clusters, [&](Cluster& one) {
-    const auto members = one.context.znodes().and_then(
-        [](Znodes* znodes) { return read_client_addresses(*znodes); });
+    const auto members =
+        one.target.znodes().and_then([](Znodes* znodes) { return read_client_addresses(*znodes); });
     const std::vector<std::string> known =
-        split<std::string>(one.context.addresses().value_or(""), ',');
+        split<std::string>(one.target.addresses().value_or(""), ',');
     // A cell that is still being set up has fewer members than addresses.
     const bool is_complete = members && members->members.size() >= known.size();
     return ScrapeTarget{one.identity.full_name(),
@@ -158,25 +158,28 @@ Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(Context& context,
   });
 }
 
-Result<ClientTarget> client_target(Context& context, const RunningServer& server,
+Result<ClientTarget> client_target(const Target& target, const RunningServer& server,
                                    const Installation& place) {
   const config::Config& settings = server.settings();
-  ClientTarget target;
-  target.addresses = client_addresses(settings, TRY(read_client_addresses(server.znodes())));
-  target.shared_address = target.addresses.front();
+  ClientTarget destination;
+  destination.addresses = client_addresses(settings, TRY(read_client_addresses(server.znodes())));
+  destination.shared_address = destination.addresses.front();
   // The names of `init --names` come last.
   for (const std::string& name : settings.client_tls.names) {
-    if (is_host(name)) target.shared_address = to_string(HostPort{name, client_port_of(settings)});
+    if (is_host(name))
+      destination.shared_address = to_string(HostPort{name, client_port_of(settings)});
   }
   const size_t at = place.unit.find('@');
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
-  target.job = at == std::string::npos ? target.addresses.front() : place.unit.substr(at + 1);
+  destination.job =
+      at == std::string::npos ? destination.addresses.front() : place.unit.substr(at + 1);
   if (!identity.empty())
-    target.job = identity.is_global() ? identity.deployment : identity.full_name();
-  if (identity.is_global()) target.scraped = TRY(scrape_targets_of_cells(context, settings));
-  target.scraped.insert(target.scraped.begin(),
-                        {identity.empty() ? target.job : identity.full_name(), target.addresses});
-  return target;
+    destination.job = identity.is_global() ? identity.deployment : identity.full_name();
+  if (identity.is_global()) destination.scraped = TRY(scrape_targets_of_cells(target, settings));
+  destination.scraped.insert(
+      destination.scraped.begin(),
+      {identity.empty() ? destination.job : identity.full_name(), destination.addresses});
+  return destination;
 }
 
 // Under sudo they are his who typed it.
@@ -217,7 +220,7 @@ Result<std::string> new_password(const RunningServer& server, ClientRecords& rec
   return "digest:" + pair + "\n";
 }
 
-Result<std::string> new_certificate(Context& context, ClientRecords& records,
+Result<std::string> new_certificate(Console& console, ClientRecords& records,
                                     const tls::Authority& authority, const ClientOptions& options,
                                     const tls::Rights& rights) {
   const int64_t ca_until_s = *authority.expiry_s(authority.name());
@@ -230,23 +233,23 @@ Result<std::string> new_certificate(Context& context, ClientRecords& records,
     client.rights = rights;
   }));
   if (made_s + options.days * kSecondsPerDay > ca_until_s) {
-    context.warn("the certificate expires with its CA, at " + time_text(ca_until_s) +
+    console.warn("the certificate expires with its CA, at " + time_text(ca_until_s) +
                  ": run topoctl rekey to create a new CA");
   }
   const auto keys = *authority.sign_client(options.name, options.days, made_s, rights);
   const int64_t from_s = tls::seconds_of(X509_get0_notBefore(keys.certificate.get()));
   if (from_s > wall_ms() / 1'000) {
-    context.warn("the certificate is not valid before " + time_text(from_s) +
+    console.warn("the certificate is not valid before " + time_text(from_s) +
                  ", because this name was revoked at a later time than this clock shows: correct "
                  "the clock, or use another name");
   }
   return tls::to_pem(keys);
 }
 
-std::string client_hint(const Context& context, const ClientOptions& options,
-                        const ClientTarget& target) {
+std::string client_hint(const Target& target, const ClientOptions& options,
+                        const ClientTarget& destination) {
   std::string command = "topoctl client " + options.name;
-  for (const auto& [option, value] : {std::pair("--topod-config", context.options().topod_config),
+  for (const auto& [option, value] : {std::pair("--topod-config", target.options().topod_config),
                                       {"--name", options.where.name},
                                       {"--dir", options.where.dir},
                                       {"--out", options.out == "." ? "" : options.out}}) {
@@ -255,73 +258,73 @@ std::string client_hint(const Context& context, const ClientOptions& options,
   std::vector<std::string> programs(kClientPrograms.begin(), kClientPrograms.end());
   std::erase_if(programs, [&](const std::string& one) {
     return one == "topoctl" || (one == "prometheus" && !options.prefix.empty()) ||
-           flags_for(one, target, options.files()).empty();
+           flags_for(one, destination, options.files()).empty();
   });
   return fmt::format("topoctl  {}\nFor {}:\n  {}{} --flags PROGRAM",
-                     flags_for("topoctl", target, options.files()).front(),
+                     flags_for("topoctl", destination, options.files()).front(),
                      fmt::join(programs, ", "), command, options.has_password ? " --password" : "");
 }
 
-Result<int> print_flags(Context& context, ClientTarget target, const join::ClientList& list,
-                        ClientOptions options) {
+Result<int> print_flags(const Target& target, ClientTarget destination,
+                        const join::ClientList& list, ClientOptions options) {
   const auto client = list.clients.find(options.name);
   if (client != list.clients.end()) options.prefix = client->second.rights.prefix;
   if (client == list.clients.end() || !client->second.has_credentials()) {
-    context.warn("this ensemble lists no valid credentials of " + options.name +
-                 ". To issue them, omit --flags");
+    target.console().warn("this ensemble lists no valid credentials of " + options.name +
+                          ". To issue them, omit --flags");
   }
-  target.root = vitess_root(context, options);
-  const auto lines = flags_for(options.program, target, options.files());
+  destination.root = vitess_root(target, options);
+  const auto lines = flags_for(options.program, destination, options.files());
   if (lines.empty()) {
     return failure(ExitCode::kUsage, options.program + " needs a certificate: remove --password");
   }
   std::string text;
   for (const std::string& line : lines) {
     if (line.starts_with("# ")) {
-      context.out().note(line.substr(2));
+      target.console().note(line.substr(2));
     } else {
-      say(context, line);
+      say(target.console(), line);
       text += line + "\n";
     }
   }
-  return done_with(context, {{"name", options.name}, {"flags", text}});
+  return done_with(target.console(), {{"name", options.name}, {"flags", text}});
 }
 
-int print_client(Context& context, const ClientOptions& options, const tls::Rights& rights,
-                 const ClientTarget& target, const ClientFiles& files) {
+int print_client(const Target& target, const ClientOptions& options, const tls::Rights& rights,
+                 const ClientTarget& destination, const ClientFiles& files) {
   const tls::Access access = rights.access;
   Json json = {{"name", options.name},
-               {"servers", target.addresses},
+               {"servers", destination.addresses},
                {"ca", files.ca},
                {options.has_password ? "authFile" : "certificate", files.own},
                {"access", std::string(tls::access_name(access))}};
-  std::string text = connection_flags(target, files);
+  std::string text = connection_flags(destination, files);
   if (!rights.prefix.empty()) {
     json["prefix"] = rights.prefix;
   } else if (!options.has_password) {
-    const std::string scrape = scrape_configuration(target, files);
+    const std::string scrape = scrape_configuration(destination, files);
     json["prometheus"] = scrape;
     text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
   }
-  if (context.out().is_for_person()) text = client_hint(context, options, target);
-  say(context, files.own + ", " + files.ca);
-  for (const std::string& line : split<std::string>(text, '\n')) say(context, line);
+  if (target.console().is_for_person()) text = client_hint(target, options, destination);
+  say(target.console(), files.own + ", " + files.ca);
+  for (const std::string& line : split<std::string>(text, '\n')) say(target.console(), line);
   if (options.ensures) json["changed"] = true;
   if (access == tls::Access::kAdmin) {
-    context.out().note(options.name +
-                       " is the superuser in every ensemble of the deployment. On a "
-                       "workstation, add save-context to the topoctl line above.");
+    target.console().note(options.name +
+                          " is the superuser in every ensemble of the deployment. On a "
+                          "workstation, add save-context to the topoctl line above.");
   } else if (access != tls::Access::kReadWrite) {
-    context.out().note(
+    target.console().note(
         fmt::format("{} has {} access, and cannot write.", options.name, tls::access_name(access)));
   }
   if (!rights.prefix.empty()) {
-    context.out().note(fmt::format(
+    target.console().note(fmt::format(
         "{0} is confined to {1}. A ZooKeeper client can append {1} to its servers as a chroot, and "
         "etcd keys must begin with {1}/. Repeat --prefix at every renewal.",
         options.name, rights.prefix));
   }
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
 // Whether the files that --ensure would write can stay as they are.
@@ -344,7 +347,7 @@ bool are_files_current(const ClientFiles& files, const tls::Authority& authority
 }
 
 // New files trust only the new CA, so they fail wherever the old one is still in use.
-Result<void> must_fit_deployment(Context& context, const RunningServer& server,
+Result<void> must_fit_deployment(const Target& target, const RunningServer& server,
                                  const tls::Authority& authority, const join::ClientList& list,
                                  const ClientOptions& options, tls::Access access) {
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
@@ -362,7 +365,7 @@ Result<void> must_fit_deployment(Context& context, const RunningServer& server,
         "files work in all cells: issue them there",
         options.yes);
   }
-  const std::string lag = TRY(why_cells_lag(context, authority.name()));
+  const std::string lag = TRY(why_cells_lag(target, authority.name()));
   return accept_cost(lag.empty()
                          ? ""
                          : lag +
@@ -371,14 +374,14 @@ Result<void> must_fit_deployment(Context& context, const RunningServer& server,
                      options.yes);
 }
 
-Result<void> save_client_context(const Context& context, const ClientOptions& options,
+Result<void> save_client_context(const Target& target, const ClientOptions& options,
                                  const std::vector<std::string>& addresses,
                                  const ClientFiles& files) {
   if (!options.adds_context) return {};
-  const std::string path = config_file_of(context.options());
+  const std::string path = config_file_of(target.options());
   auto saved = save_context(path, {options.name,
                                    fmt::to_string(fmt::join(addresses, ",")),
-                                   options.prefix.empty() ? "" : vitess_root(context, options),
+                                   options.prefix.empty() ? "" : vitess_root(target, options),
                                    files.has_password ? files.own : "",
                                    {files.ca, files.has_password ? "" : files.own}});
   if (saved && !*saved && !options.ensures) {
@@ -388,10 +391,11 @@ Result<void> save_client_context(const Context& context, const ClientOptions& op
   return failure(saved.error().code, "the client's files were written, but " + saved.error().what);
 }
 
-Result<int> let_client_in(Context& context, const RunningServer& server, const Installation& place,
-                          const join::ClientList& list, const ClientOptions& options) {
+Result<int> let_client_in(const Target& target, const RunningServer& server,
+                          const Installation& place, const join::ClientList& list,
+                          const ClientOptions& options) {
   auto records =
-      TRY(ClientRecords::read(context, server, list,
+      TRY(ClientRecords::read(target, server, list,
                               {options.name, options.access, options.prefix, options.has_password,
                                options.folder() + options.name + ".pem"}));
   if (options.ensures && records.is_revoked()) {
@@ -416,28 +420,28 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
   }
   if (options.ensures && are_files_current(files, authority, list, options.name, rights)) {
     const auto members = TRY(read_client_addresses(server.znodes()));
-    TRY(save_client_context(context, options, client_addresses(settings, members), files));
-    say(context, files.own + " is valid, and nothing was changed.");
+    TRY(save_client_context(target, options, client_addresses(settings, members), files));
+    say(target.console(), files.own + " is valid, and nothing was changed.");
     return done_with(
-        context,
+        target.console(),
         {{"name", options.name}, {"ca", files.ca}, {"certificate", files.own}, {"changed", false}});
   }
-  TRY(must_fit_deployment(context, server, authority, list, options, rights.access));
-  TRY(records.must_be_certain(context));
-  if (!rights.prefix.empty()) TRY(check_ports_for_prefix(context, server));
-  auto target = TRY(client_target(context, server, place));
-  target.root = vitess_root(context, options);
+  TRY(must_fit_deployment(target, server, authority, list, options, rights.access));
+  TRY(records.must_be_certain(target));
+  if (!rights.prefix.empty()) TRY(check_ports_for_prefix(target.console(), server));
+  auto destination = TRY(client_target(target, server, place));
+  destination.root = vitess_root(target, options);
   if (std::filesystem::create_directories(options.out, ignored)) {
     const FileOwner owner = of_who_typed(0);
     [[maybe_unused]] const int stays_ours = lchown(options.out.c_str(), owner.user, owner.group);
   }
   TRY(write_ca(settings, authority, files.ca));
-  const auto own =
-      TRY(options.has_password ? new_password(server, records, options.name)
-                               : new_certificate(context, records, authority, options, rights));
+  const auto own = TRY(options.has_password ? new_password(server, records, options.name)
+                                            : new_certificate(target.console(), records, authority,
+                                                              options, rights));
   TRY(write_owned(files.own, own, of_who_typed(0600)));
-  TRY(save_client_context(context, options, target.addresses, files));
-  return print_client(context, options, rights, target, files);
+  TRY(save_client_context(target, options, destination.addresses, files));
+  return print_client(target, options, rights, destination, files);
 }
 
 Result<void> must_be_possible(const config::Config& settings, const ClientOptions& options) {
@@ -459,70 +463,72 @@ Result<void> must_be_possible(const config::Config& settings, const ClientOption
 }
 
 // Listing and revoking need no secret, so an administrator can do both over the network.
-bool is_for_other_servers(Context& context, const ClientOptions& options) {
-  const GlobalOptions& given = context.options();
+bool is_for_other_servers(const Target& target, const ClientOptions& options) {
+  const GlobalOptions& given = target.options();
   if (!options.name.empty() && !options.revokes) return false;
-  if (!given.servers.empty() || !given.sphere.empty())
+  if (!given.servers.empty() || !given.context.empty())
     return options.where.dir.empty() && options.where.name.empty();
-  const auto place = installation_meant(context, options.where);
+  const auto place = installation_meant(target, options.where);
   if ((place && place->has_server()) ||
       !(given.topod_config + options.where.dir + options.where.name).empty())
     return false;
-  const auto session = context.session_options();
-  return session && session->tls != nullptr && context.local_server() == nullptr;
+  const auto session = target.session_options();
+  return session && session->tls != nullptr && target.local_server() == nullptr;
 }
 
-Result<int> run_revoke(Context& context, Znodes& znodes, const ClientOptions& options,
+Result<int> run_revoke(const Target& target, Znodes& znodes, const ClientOptions& options,
                        int64_t now_ms, bool shares_revocations) {
   const bool is_complete =
-      TRY(revoke_everywhere(context, znodes, {options.name, now_ms / 1'000}, shares_revocations));
+      TRY(revoke_everywhere(target, znodes, {options.name, now_ms / 1'000}, shares_revocations));
   return is_complete || !options.needs_all_cells ? kDone : kFound;
 }
 
-Result<int> run_client_remotely(Context& context, const ClientOptions& options) {
-  if (options.revokes && TRY(context.deployment())->is_cached)
-    return revoke_in_cells(context, options.name);
-  Znodes& znodes = *TRY(context.global());
+Result<int> run_client_remotely(const Target& target, const ClientOptions& options) {
+  if (options.revokes && TRY(target.deployment())->is_cached)
+    return revoke_in_cells(target, options.name);
+  Znodes& znodes = *TRY(target.global());
   const auto list = TRY(read_clients(znodes));
-  const MemberReport server = TRY(report_with_ca(context, znodes));
+  const MemberReport server = TRY(report_with_ca(target, znodes));
   if (options.revokes) {
-    return run_revoke(context, znodes, options, server.metrics().wall_clock(), true);
+    return run_revoke(target, znodes, options, server.metrics().wall_clock(), true);
   }
-  list_clients(context, list, server.ca(), nullptr);
+  list_clients(target.console(), list, server.ca(), nullptr);
   return kDone;
 }
 
-Result<int> run_client(Context& context, const ClientOptions& options) {
-  if (options.adds_context) context.allow_missing_config();
+Result<int> run_client(const Target& given, const ClientOptions& options) {
+  GlobalOptions global = given.options();
+  global.creates_config = options.adds_context;
+  Target target = given.with_options(global);
   if (options.revokes && options.adds_context) {
     return failure(ExitCode::kUsage, "--revoke excludes --save-context: remove one of them");
   }
   if (options.revokes && !options.prefix.empty()) {
     return failure(ExitCode::kUsage, "--revoke excludes --prefix: remove one of them");
   }
-  if (is_for_other_servers(context, options)) return run_client_remotely(context, options);
-  const auto place = TRY(installation_meant(context, options.where));
+  if (is_for_other_servers(target, options)) return run_client_remotely(target, options);
+  const auto place = TRY(installation_meant(target, options.where));
   const auto settings = TRY(settings_of(place));
   TRY(must_be_possible(settings, options));
-  context.use_local_server(place.config_file);
-  auto opened = RunningServer::open(context, place);
+  target = target.of_local_server(place.config_file);
+  auto opened = RunningServer::open(target, place);
   if (!opened && options.revokes && cached_deployment(socket_of(settings))) {
-    return revoke_in_cells(context, options.name);
+    return revoke_in_cells(target, options.name);
   }
   const auto server = TRY(std::move(opened));
   const auto list = TRY(read_clients(server.znodes()));
   if (options.name.empty()) {
     const auto authority = authority_of(settings);
-    list_clients(context, list, authority ? authority->name() : "",
+    list_clients(target.console(), list, authority ? authority->name() : "",
                  authority ? &*authority : nullptr);
     return kDone;
   }
   if (options.revokes)
-    return run_revoke(context, server.znodes(), options, wall_ms(), has_built_in_ca(settings));
+    return run_revoke(target, server.znodes(), options, wall_ms(), has_built_in_ca(settings));
   if (!options.program.empty()) {
-    return print_flags(context, TRY(client_target(context, server, place)), list, options);
+    return print_flags(target, TRY(client_target(target, server, place)), list, options);
   }
-  return let_client_in(context, server, place, list, options);
+  return let_client_in(target, server, place, list, options);
 }
 
 }  // namespace

@@ -26,19 +26,19 @@ const char* client_state(const join::ListedClient& client, int64_t until_s) {
 constexpr const char* kCatchesUp =
     "A registered ensemble catches up within a minute of its return, by topoctl cells sync.";
 
-void print_revocation(Context& context, const std::string& name, const std::string& missed,
+void print_revocation(Console& console, const std::string& name, const std::string& missed,
                       const std::string& remedy, const std::vector<std::string>& unconfirmed) {
-  if (!missed.empty()) say(context, name + " is revoked, but NOT in " + missed + ". " + remedy);
+  if (!missed.empty()) say(console, name + " is revoked, but NOT in " + missed + ". " + remedy);
   if (!unconfirmed.empty()) {
-    say(context, fmt::format("{} is revoked, but may still be served by {}.", name,
+    say(console, fmt::format("{} is revoked, but may still be served by {}.", name,
                              fmt::join(unconfirmed, ", ")));
   } else if (missed.empty()) {
-    say(context, name + " is revoked: its certificates and password no longer work.");
+    say(console, name + " is revoked: its certificates and password no longer work.");
   }
   Json json = {{"name", name}, {"revoked", true}};
   if (!missed.empty()) json["notRevokedIn"] = missed;
   if (!unconfirmed.empty()) json["unconfirmed"] = unconfirmed;
-  static_cast<void>(done_with(context, json));
+  static_cast<void>(done_with(console, json));
 }
 
 bool is_own_name(Znodes& znodes, const std::string& name) {
@@ -50,24 +50,23 @@ bool is_own_name(Znodes& znodes, const std::string& name) {
 
 // A revocation is written before the registry is read, so that a cell that is being created is not
 // missed.
-Result<SyncReport> revoke_other_name(Context& context, Znodes& znodes, const Revocation& revocation,
-                                     bool has_cells) {
+Result<SyncReport> revoke_other_name(const Target& target, Znodes& znodes,
+                                     const Revocation& revocation, bool has_cells) {
   TRY(revoke_client(znodes, revocation));
   SyncReport report;
   if (has_cells) {
-    context.forget_deployment();
-    auto synced = sync_revocations(context, revocation);
+    auto synced = sync_revocations(target.refreshed(), revocation);
     if (synced) return synced;
-    context.warn("the cells were not reached: " + synced.error().what);
+    target.console().warn("the cells were not reached: " + synced.error().what);
     report.missed = {"the cells"};
   }
-  report.unconfirmed = await_enforcement(context, "");
+  report.unconfirmed = await_enforcement(target, "");
   return report;
 }
 
 }  // namespace
 
-void list_clients(Context& context, const join::ClientList& list, const std::string& ca,
+void list_clients(Console& console, const join::ClientList& list, const std::string& ca,
                   const tls::Authority* authority) {
   Table table({"NAME", "CERTIFICATE UNTIL", "PASSWORD", "LAST REVOKED", "CA", "ACCESS", "STATE"});
   Json json = Json::array();
@@ -93,28 +92,27 @@ void list_clients(Context& context, const join::ClientList& list, const std::str
                     {"prefix", client.rights.prefix},
                     {"state", state}});
   }
-  context.out().print(table, json);
-  if (table.empty())
-    context.out().note("No client has been authorized. To add one: topoctl client NAME");
+  console.print(table, json);
+  if (table.empty()) console.note("No client has been authorized. To add one: topoctl client NAME");
 }
 
-Result<bool> revoke_everywhere(Context& context, Znodes& znodes, const Revocation& revocation,
+Result<bool> revoke_everywhere(const Target& target, Znodes& znodes, const Revocation& revocation,
                                bool shares_revocations) {
   const std::string& name = revocation.name;
   if (!TRY(read_clients(znodes)).clients.contains(name)) {
-    context.warn("no client " + name + " is known: topoctl client lists them");
+    target.console().warn("no client " + name + " is known: topoctl client lists them");
   }
   ClusterIdentity identity;
   if (shares_revocations) identity = TRY(read_identity(znodes));
   const bool is_own = is_own_name(znodes, name);
   // A revoked certificate could no longer list them.
-  const std::string unadopted = identity.empty() ? other_cells(context) : "";
+  const std::string unadopted = identity.empty() ? other_cells(target) : "";
   const SyncReport report =
-      TRY(is_own ? revoke_own_name(context, revocation, identity.is_global())
-                 : revoke_other_name(context, znodes, revocation, identity.is_global()));
+      TRY(is_own ? revoke_own_name(target, revocation, identity.is_global())
+                 : revoke_other_name(target, znodes, revocation, identity.is_global()));
   if (is_own)
-    context.out().note("This was your own certificate. To get a new one, run topoctl client " +
-                       name + " on a member.");
+    target.console().note("This was your own certificate. To get a new one, run topoctl client " +
+                          name + " on a member.");
   std::string missed;
   std::string remedy;
   if (identity.is_global()) {
@@ -127,16 +125,16 @@ Result<bool> revoke_everywhere(Context& context, Znodes& znodes, const Revocatio
     missed = unadopted;
     remedy = "Repeat this on a member of each, or see topoctl cells adopt --help.";
   }
-  print_revocation(context, name, missed, remedy, report.unconfirmed);
+  print_revocation(target.console(), name, missed, remedy, report.unconfirmed);
   return missed.empty() && report.unconfirmed.empty();
 }
 
-Result<int> revoke_in_cells(Context& context, const std::string& name) {
-  const SyncReport report = TRY(sync_revocations(context, Revocation{name, wall_ms() / 1'000}));
+Result<int> revoke_in_cells(const Target& target, const std::string& name) {
+  const SyncReport report = TRY(sync_revocations(target, Revocation{name, wall_ms() / 1'000}));
   if (report.reached == 0)
     return failure(ExitCode::kUnreachable, name + " was not revoked: no ensemble was reached");
-  print_revocation(context, name, fmt::to_string(fmt::join(report.missed, ", ")), kCatchesUp,
-                   report.unconfirmed);
+  print_revocation(target.console(), name, fmt::to_string(fmt::join(report.missed, ", ")),
+                   kCatchesUp, report.unconfirmed);
   return report.code;
 }
 

@@ -39,7 +39,7 @@ Result<int64_t> latest_restore(Znodes& znodes) {
   return 0;
 }
 
-Result<std::unique_ptr<Znodes>> connect_to_global(const Context& context,
+Result<std::unique_ptr<Znodes>> connect_to_global(const Target& target,
                                                   const config::Config& settings,
                                                   const std::string& servers,
                                                   const std::string& deployment) {
@@ -47,12 +47,11 @@ Result<std::unique_ptr<Znodes>> connect_to_global(const Context& context,
     return failure(ExitCode::kUnreachable, "topoctl cells sync has not told this cell its address");
   }
   client::Options options{.servers = servers,
-                          .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+                          .call_timeout_ms = static_cast<int32_t>(target.timeout_ms()),
                           .tls = tls_of(settings, tls::Access::kAdmin)};
   options.fails_if_all_down = true;
-  auto client = client::Client::connect(options);
-  if (!client) return tl::unexpected(no_session(client.error(), options));
-  auto global = std::make_unique<Znodes>(servers, options.tls, true, std::move(*client));
+  auto client = TRY(Connections::open(options, no_session));
+  auto global = std::make_unique<Znodes>(servers, options.tls, true, std::move(client));
   const ClusterIdentity found = TRY(read_identity(*global));
   if (found.is_global() && found.deployment == deployment) return global;
   return failure(ExitCode::kConflict, servers + " belongs to " + name_beside(found, {}));
@@ -100,15 +99,15 @@ Result<void> must_include(const RightsRequest& request, const tls::Rights& wante
 
 }  // namespace
 
-Result<ClientRecords> ClientRecords::read(const Context& context, const RunningServer& server,
+Result<ClientRecords> ClientRecords::read(const Target& target, const RunningServer& server,
                                           const join::ClientList& list, RightsRequest request) {
   ClientRecords records;
   records.records_.push_back(
       {&server.znodes(), entry_of(list, request.name), TRY(latest_restore(server.znodes()))});
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
   const auto ask_global = [&]() -> Result<void> {
-    records.global_ = TRY(
-        connect_to_global(context, server.settings(), list.global_servers, identity.deployment));
+    records.global_ =
+        TRY(connect_to_global(target, server.settings(), list.global_servers, identity.deployment));
     Znodes& global = *records.global_;
     const join::ClientList shared = TRY(read_clients(global));
     records.records_.push_back(
@@ -159,7 +158,7 @@ Result<tls::Rights> ClientRecords::rights() const {
   return wanted;
 }
 
-Result<void> ClientRecords::must_be_certain(const Context& context) const {
+Result<void> ClientRecords::must_be_certain(const Target& target) const {
   // A revoked file may have had a successor with fewer rights.
   const bool has_file =
       replaced_ && (replaced_->has_credentials() || replaced_->rights != tls::Rights{});
@@ -168,7 +167,7 @@ Result<void> ClientRecords::must_be_certain(const Context& context) const {
     return {};
   if (request_.access) {
     if (!has_file && request_.prefix.empty() && !request_.has_password) {
-      context.warn(fmt::format(
+      target.console().warn(fmt::format(
           "the client list may be incomplete. If {0} was confined to a prefix, the new certificate "
           "is not: then run topoctl client {0} --revoke, and repeat this with --prefix",
           request_.name));
@@ -216,7 +215,7 @@ Result<void> ClientRecords::update(bool is_shared,
   return {};
 }
 
-Result<void> check_ports_for_prefix(const Context& context, const RunningServer& server) {
+Result<void> check_ports_for_prefix(Console& console, const RunningServer& server) {
   if (TRY(server.znodes().is_there(std::string(state::kTakeoverPath)))) {
     return failure(ExitCode::kConflict,
                    "nothing was issued, because a confined client could compute the passwords of "
@@ -249,7 +248,7 @@ Result<void> check_ports_for_prefix(const Context& context, const RunningServer&
        {settings.metrics_port, is_https_open ? settings.metrics_https_port : -1,
         is_status_open ? settings.status_port : -1}) {
     if (port < 0) continue;
-    context.warn(
+    console.warn(
         fmt::format("HTTP port {} needs no certificate, and shows the names of paths outside the "
                     "prefix: set httpTokenFile, or close that port to this client",
                     port));

@@ -27,8 +27,7 @@ struct RightsRequest {
 class ClientRecords {
  public:
   // An unreachable global ensemble is no error here; see `must_be_certain`.
-  [[nodiscard]] static Result<ClientRecords> read(const Context& context,
-                                                  const RunningServer& server,
+  [[nodiscard]] static Result<ClientRecords> read(const Target& target, const RunningServer& server,
                                                   const join::ClientList& list,
                                                   RightsRequest request);
 
@@ -37,7 +36,7 @@ class ClientRecords {
   [[nodiscard]] Result<tls::Rights> rights() const;
   // Fails if the lists may lack a restriction, unless an option states the access. It then warns
   // that a prefix may be lost.
-  [[nodiscard]] Result<void> must_be_certain(const Context& context) const;
+  [[nodiscard]] Result<void> must_be_certain(const Target& target) const;
   // The time of the latest revocation; 0 means that there was none.
   [[nodiscard]] int64_t revoked_s() const;
   // Whether a revocation covers the latest certificate.
@@ -63,7 +62,6 @@ class ClientRecords {
 
 // A confined client could omit its certificate. Fails if a client port would then serve it, and
 // warns of HTTP ports that would.
-[[nodiscard]] Result<void> check_ports_for_prefix(const Context& context,
-                                                  const RunningServer& server);
+[[nodiscard]] Result<void> check_ports_for_prefix(Console& console, const RunningServer& server);
 
 }  // namespace topod::ctl

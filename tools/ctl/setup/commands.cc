@@ -64,51 +64,51 @@ void declare_new_server(CLI::App& app, NewServer& server) {
   declare_instance(app, server.where, "--instance");
 }
 
-void say(Context& context, const std::string& line) {
-  if (!context.out().is_json()) context.out().print_line(line);
-  context.out().flush();
+void say(Console& console, const std::string& line) {
+  if (!console.is_json()) console.print_line(line);
+  console.flush();
 }
 
-int done_with(Context& context, const Json& json) {
-  if (context.out().is_json()) context.out().print_json(json);
+int done_with(Console& console, const Json& json) {
+  if (console.is_json()) console.print_json(json);
   return kDone;
 }
 
-void schedule_backups(Context& context, const Service& service, const NewServer& server) {
+void schedule_backups(Console& console, const Service& service, const NewServer& server) {
   if (server.skips_backups || !service.has_systemd()) {
-    context.out().note("No backups are scheduled on this machine: see topoctl backup --help");
+    console.note("No backups are scheduled on this machine: see topoctl backup --help");
     return;
   }
   const std::string timer = service.backup_timer();
   if (Service::set_timer(timer, true)) {
-    context.out().note("Nightly backups are enabled: " + timer);
+    console.note("Nightly backups are enabled: " + timer);
   } else {
-    context.warn("nightly backups could not be enabled. To try again: systemctl enable --now " +
+    console.warn("nightly backups could not be enabled. To try again: systemctl enable --now " +
                  shell_word(timer));
   }
 }
 
-void schedule_sync(Context& context, const Installation& place, const RunningServer& server) {
+void schedule_sync(Console& console, const Installation& place, const RunningServer& server) {
   const bool is_global = read_identity(server.znodes()).value_or(ClusterIdentity()).is_global();
   if (!is_global || !has_built_in_ca(server.settings())) return;
   const Service service(place);
   if (!service.has_systemd()) {
-    context.out().note(
+    console.note(
         "Schedule this every minute, so that a cell catches up on revocations: topoctl "
         "--topod-config " +
         shell_word(place.config_file) + " cells sync");
   } else if (!Service::set_timer(service.sync_timer(), true)) {
-    context.warn(
+    console.warn(
         "the timer that copies revocations to the cells could not be enabled. To try "
         "again: systemctl enable --now " +
         shell_word(service.sync_timer()));
   }
 }
 
-void tell_if_unmanaged(Context& context, const Installation& place, const Service& service) {
+void tell_if_unmanaged(Console& console, const Installation& place, const Service& service) {
   if (service.has_systemd()) return;
-  context.out().note("No service manages this server. To restart it: topod --config " +
-                     shell_word(place.config_file) + " (its log is " + place.log_file + ")");
+  console.note("No service manages this server. To restart it: topod --config " +
+               shell_word(place.config_file) + " (its log is " + place.log_file + ")");
 }
 
 std::string peer_address_of(const config::Config& settings) {
@@ -117,13 +117,12 @@ std::string peer_address_of(const config::Config& settings) {
   return to_string(HostPort{self->addresses.front().host, self->addresses.front().quorum_port});
 }
 
-void tell_new_addresses(Context& context, const config::Config& settings,
+void tell_new_addresses(Console& console, const config::Config& settings,
                         const state::Configuration& ensemble) {
   const std::string servers =
       fmt::format("{}", fmt::join(client_addresses(settings, ensemble), ","));
-  context.out().note("Update the server lists of the clients and of Prometheus: " + servers);
-  context.out().note(
-      "Do not change a cell's record while Vitess runs: see vitess.md in the manual.");
+  console.note("Update the server lists of the clients and of Prometheus: " + servers);
+  console.note("Do not change a cell's record while Vitess runs: see vitess.md in the manual.");
 }
 
 }  // namespace topod::ctl

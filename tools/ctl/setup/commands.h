@@ -33,21 +33,21 @@ void declare_where(CLI::App& app, Where& where);
 void declare_new_server(CLI::App& app, NewServer& server);
 
 // For people, and at once: more may follow much later.
-void say(Context& context, const std::string& line);
+void say(Console& console, const std::string& line);
 // For programs, at the end.
-[[nodiscard]] int done_with(Context& context, const Json& json);
+[[nodiscard]] int done_with(Console& console, const Json& json);
 // Enables the nightly backup where systemd runs, and says whether it has. A failure is only a
 // warning.
-void schedule_backups(Context& context, const Service& service, const NewServer& server);
+void schedule_backups(Console& console, const Service& service, const NewServer& server);
 // The same for `topoctl cells sync`, if this is a member of the global ensemble of a deployment.
-void schedule_sync(Context& context, const Installation& place, const RunningServer& server);
-void tell_if_unmanaged(Context& context, const Installation& place, const Service& service);
+void schedule_sync(Console& console, const Installation& place, const RunningServer& server);
+void tell_if_unmanaged(Console& console, const Installation& place, const Service& service);
 
 // `init` or `join` with --ensure, on a machine that has a server. Fails with a conflict if that
 // server differs from `wanted`, or if `check` objects. Starts the server if it is stopped.
 // `check` returns whether it has changed anything.
 using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
-[[nodiscard]] Result<int> ensure_server(Context& context, const Installation& place,
+[[nodiscard]] Result<int> ensure_server(const Target& target, const Installation& place,
                                         const NewServer& wanted, const ServerCheck& check);
 
 // The member at this host, which may have a peer port.
@@ -56,13 +56,13 @@ using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
 
 // Adds a section to topoctl's configuration file, with absolute paths. Returns false if an equal
 // section exists.
-[[nodiscard]] Result<bool> save_context(const std::string& path, Sphere sphere);
+[[nodiscard]] Result<bool> save_context(const std::string& path, SavedContext context);
 
 // Where other members reach this one. Empty: its file does not say it.
 [[nodiscard]] std::string peer_address_of(const config::Config& settings);
 
 // After a member was removed: prints the addresses that the clients need now.
-void tell_new_addresses(Context& context, const config::Config& settings,
+void tell_new_addresses(Console& console, const config::Config& settings,
                         const state::Configuration& ensemble);
 
 struct Invited {
@@ -72,7 +72,7 @@ struct Invited {
   std::optional<CellPlan> new_cell = {};
 };
 // Notes an invitation and says its line; the same for programs.
-[[nodiscard]] Result<Json> invite(Context& context, const RunningServer& server,
+[[nodiscard]] Result<Json> invite(const Target& target, const RunningServer& server,
                                   const Invited& who);
 
 }  // namespace topod::ctl

@@ -21,29 +21,30 @@ void declare_save_context(CLI::App& app, SaveContextOptions& options) {
       ->check(trouble_with_deployment_name);
 }
 
-std::string section_text(const Sphere& sphere) {
-  std::string text = "[" + sphere.name + "]\n";
-  for (const auto& [key, value] : {std::pair("servers", sphere.servers),
-                                   {"root", sphere.root},
-                                   {"tls-ca", sphere.tls.ca},
-                                   {"tls-cert", sphere.tls.certificate},
-                                   {"tls-key", sphere.tls.key},
-                                   {"auth-file", sphere.auth_file}}) {
+std::string section_text(const SavedContext& context) {
+  std::string text = "[" + context.name + "]\n";
+  for (const auto& [key, value] : {std::pair("servers", context.servers),
+                                   {"root", context.root},
+                                   {"tls-ca", context.tls.ca},
+                                   {"tls-cert", context.tls.certificate},
+                                   {"tls-key", context.tls.key},
+                                   {"auth-file", context.auth_file}}) {
     if (!value.empty()) text += fmt::format("{} = {}\n", key, value);
   }
   return text;
 }
 
-Result<int> run_save_context(Context& context, const SaveContextOptions& options) {
-  const GlobalOptions& given = context.options();
+Result<int> run_save_context(const Target& target, const SaveContextOptions& options) {
+  GlobalOptions given = target.options();
   if (given.servers.empty()) {
     return failure(ExitCode::kUsage,
                    "give the servers to save with --servers, and their TLS options");
   }
   const std::string path = config_file_of(given);
-  context.allow_missing_config();
+  given.creates_config = true;
+  const Target saved = target.with_options(given);
   // This also proves that the options work.
-  const std::string deployment = TRY(context.deployment())->identity.deployment;
+  const std::string deployment = TRY(saved.deployment())->identity.deployment;
   const std::string name = options.name.empty() ? deployment : options.name;
   if (name.empty()) {
     return failure(ExitCode::kUsage,
@@ -51,16 +52,16 @@ Result<int> run_save_context(Context& context, const SaveContextOptions& options
   }
   const bool is_new =
       TRY(save_context(path, {name, given.servers, given.root, given.auth_file, given.tls}));
-  context.out().print_done(fmt::format("context {} is in {}", name, path),
-                           {{"context", name}, {"file", path}, {"changed", is_new}});
+  target.console().print_done(fmt::format("context {} is in {}", name, path),
+                              {{"context", name}, {"file", path}, {"changed", is_new}});
   return kDone;
 }
 
 }  // namespace
 
-Result<bool> save_context(const std::string& path, Sphere sphere) {
+Result<bool> save_context(const std::string& path, SavedContext context) {
   for (std::string* file :
-       {&sphere.auth_file, &sphere.tls.ca, &sphere.tls.certificate, &sphere.tls.key}) {
+       {&context.auth_file, &context.tls.ca, &context.tls.certificate, &context.tls.key}) {
     if (!file->empty() && !file->starts_with("~/")) *file = std::filesystem::absolute(*file);
   }
   std::error_code ignored;
@@ -70,13 +71,13 @@ Result<bool> save_context(const std::string& path, Sphere sphere) {
   }
   std::string text = TRY(written_text(read_file(path).value_or(""), path));
   const auto known = TRY(parse_config_file(text, path));
-  if (const auto same = known.spheres.find(sphere.name); same != known.spheres.end()) {
-    if (section_text(same->second) == section_text(sphere)) return false;
-    return failure(ExitCode::kConflict, path + " has [" + sphere.name + "] already");
+  if (const auto same = known.contexts.find(context.name); same != known.contexts.end()) {
+    if (section_text(same->second) == section_text(context)) return false;
+    return failure(ExitCode::kConflict, path + " has [" + context.name + "] already");
   }
-  if (known.spheres.empty()) text = "default = " + sphere.name + "\n" + text;
+  if (known.contexts.empty()) text = "default = " + context.name + "\n" + text;
   TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(path)));
-  TRY(write_file(path, text + "\n" + section_text(sphere)));
+  TRY(write_file(path, text + "\n" + section_text(context)));
   return true;
 }
 

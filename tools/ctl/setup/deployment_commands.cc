@@ -43,8 +43,8 @@ void declare_adopt(CLI::App& app, AdoptOptions& options) {
 }
 
 // An older member would refuse admin certificates.
-Result<void> all_must_be_upgraded(Context& context) {
-  const Servers servers = TRY(find_servers(context));
+Result<void> all_must_be_upgraded(const Target& target) {
+  const Servers servers = TRY(find_servers(target));
   for (const MemberReport& report : ask_members(servers.addresses, servers.asking)) {
     if (report.ensemble_id() != 0) continue;
     return failure(
@@ -71,7 +71,8 @@ Result<std::string> cost_of_adoption(const RunningServer& server, const ClusterI
 }
 
 // Returns whether the ensemble had no identity before.
-Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOptions& options) {
+Result<bool> opt_in(const Target& target, const RunningServer& server,
+                    const AdoptOptions& options) {
   const ClusterIdentity fresh = new_identity(options.deployment, options.name);
   const auto must_fit = [&](const ClusterIdentity& found) -> Result<void> {
     if (found.empty() || found.full_name() == fresh.full_name()) return {};
@@ -81,7 +82,7 @@ Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOp
   const ClusterIdentity before = TRY(read_identity(server.znodes()));
   TRY(must_fit(before));
   if (!before.empty()) return false;
-  TRY(all_must_be_upgraded(context));
+  TRY(all_must_be_upgraded(target));
   const std::string cost = TRY(cost_of_adoption(server, fresh));
   TRY(accept_cost(cost, options.yes));
   const auto write = [&](std::string_view text) -> Result<std::string> {
@@ -95,12 +96,12 @@ Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOp
 
 // Returns whether the registry has changed. Any client can write a CellInfo, so this trusts only
 // servers that have opted in. A registered cell gets another id only at its registered addresses.
-Result<bool> adopt_cell(Context& context, const RunningServer& server, const std::string& cell,
+Result<bool> adopt_cell(const Target& target, const RunningServer& server, const std::string& cell,
                         const std::string& recorded) {
-  const Deployment& known = *TRY(context.deployment());
+  const Deployment& known = *TRY(target.deployment());
   const std::string servers = direct_servers(known.cells, cell, recorded);
   const std::string& deployment = known.identity.deployment;
-  Znodes& znodes = *TRY(context.servers(servers));
+  Znodes& znodes = *TRY(target.servers(servers));
   const ClusterIdentity found = TRY(read_identity(znodes));
   if (found.deployment != deployment) {
     return failure(ExitCode::kConflict,
@@ -109,7 +110,7 @@ Result<bool> adopt_cell(Context& context, const RunningServer& server, const std
                        : "its servers belong to " + found.full_name());
   }
   if (has_built_in_ca(server.settings()) &&
-      TRY(report_with_ca(context, znodes)).ca() != TRY(authority_of(server.settings())).name()) {
+      TRY(report_with_ca(target, znodes)).ca() != TRY(authority_of(server.settings())).name()) {
     return failure(
         ExitCode::kConflict,
         "its servers have another CA: give them this one with topoctl rekey --authority");
@@ -120,7 +121,7 @@ Result<bool> adopt_cell(Context& context, const RunningServer& server, const std
   return register_cell(server.znodes(), cell, {found.name, found.id, servers}, is_in_place);
 }
 
-Result<int> undo_adoption(Context& context, const Installation& place, const RunningServer& server,
+Result<int> undo_adoption(Console& console, const Installation& place, const RunningServer& server,
                           const AdoptOptions& options) {
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
   if (!identity.empty()) {
@@ -141,46 +142,45 @@ Result<int> undo_adoption(Context& context, const Installation& place, const Run
     static_cast<void>(
         Service::set_timer(service.sync_timer(), false));  // systemctl reports a failure
   }
-  say(context,
+  say(console,
       "This ensemble belongs to no deployment. Open connections keep their rights until they "
       "close.");
-  return done_with(context, {{"changed", !identity.empty()}});
+  return done_with(console, {{"changed", !identity.empty()}});
 }
 
-Result<int> run_adopt(Context& context, const AdoptOptions& options) {
-  const auto place = TRY(installation_meant(context, options.where));
-  const auto server = TRY(RunningServer::open(context, place));
-  context.use_local_server(place.config_file);
-  if (options.undoes) return undo_adoption(context, place, server, options);
-  bool has_changed = TRY(opt_in(context, server, options));
-  const ClusterIdentity identity = TRY(context.deployment())->identity;
-  say(context, "This ensemble is " + identity.full_name() + ".");
+Result<int> run_adopt(const Target& given, const AdoptOptions& options) {
+  const auto place = TRY(installation_meant(given, options.where));
+  const auto server = TRY(RunningServer::open(given, place));
+  const Target target = given.of_local_server(place.config_file);
+  if (options.undoes) return undo_adoption(target.console(), place, server, options);
+  bool has_changed = TRY(opt_in(target, server, options));
+  const ClusterIdentity identity = TRY(target.deployment())->identity;
+  say(target.console(), "This ensemble is " + identity.full_name() + ".");
   Json json = {{"cluster", identity.full_name()}};
   int code = kDone;
   if (identity.is_cell()) {
-    context.out().note("To register it, run on a global member: topoctl cells adopt " +
-                       identity.deployment);
+    target.console().note("To register it, run on a global member: topoctl cells adopt " +
+                          identity.deployment);
   } else {
     json["cells"] = Json::array();
-    for (const auto& [cell, servers] : TRY(context.listed_cells())) {
-      const auto adopted = adopt_cell(context, server, cell, servers);
+    for (const auto& [cell, servers] : TRY(target.listed_cells())) {
+      const auto adopted = adopt_cell(target, server, cell, servers);
       if (!adopted) {
-        context.warn("cell " + cell + " was not registered: " + adopted.error().what);
+        target.console().warn("cell " + cell + " was not registered: " + adopted.error().what);
         code = kFound;
         continue;
       }
       has_changed |= *adopted;
       json["cells"].push_back(cell);
-      say(context, "Cell " + cell + " is registered.");
+      say(target.console(), "Cell " + cell + " is registered.");
     }
-    context.forget_deployment();
     // An incomplete adoption is repeated, and the timer copies what there is to copy meanwhile.
     if (code == kDone && has_built_in_ca(server.settings()))
-      code = TRY(sync_revocations(context)).code;
-    schedule_sync(context, place, server);
+      code = TRY(sync_revocations(target.refreshed())).code;
+    schedule_sync(target.console(), place, server);
   }
   json["changed"] = has_changed;
-  static_cast<void>(done_with(context, json));
+  static_cast<void>(done_with(target.console(), json));
   return code;
 }
 
@@ -197,49 +197,48 @@ std::optional<std::string> current_servers(const RegisteredCell& entry,
 
 // Lets the registry follow the members of each ensemble that answers. No CellInfo is changed.
 // Returns the cells that have new addresses.
-Result<std::vector<std::string>> refresh_registry(Context& context) {
-  const Deployment& deployment = *TRY(context.deployment());
+Result<std::vector<std::string>> refresh_registry(const Target& target) {
+  const Deployment& deployment = *TRY(target.deployment());
   std::vector<std::string> refreshed;
   if (deployment.is_cached) return refreshed;
-  auto clusters = TRY(find_clusters(context));
+  auto clusters = TRY(find_clusters(target));
   std::erase_if(clusters, [](const Cluster& one) { return one.is_unregistered; });
   const auto members = for_each_cluster(clusters, [](Cluster& one) {
-    return one.context.znodes().and_then(
+    return one.target.znodes().and_then(
         [](Znodes* znodes) { return read_client_addresses(*znodes); });
   });
-  Znodes& global = *TRY(context.global());
+  Znodes& global = *TRY(target.global());
   for (size_t i = 0; i < clusters.size(); ++i) {
     for (const auto& [cell, entry] : deployment.cells) {
       if (!members[i] || entry.id != clusters[i].identity.id) continue;
       const auto servers = current_servers(entry, *members[i]);
       if (!servers) continue;
       TRY(replace_registered_servers(global, entry, *servers));
-      context.out().note("Cell " + cell + " is now registered at " + *servers);
+      target.console().note("Cell " + cell + " is now registered at " + *servers);
       refreshed.push_back(cell);
     }
   }
   return refreshed;
 }
 
-Result<int> run_sync(Context& context, const NoOptions& /*options*/) {
-  if (TRY(context.deployment())->identity.empty()) {
+Result<int> run_sync(const Target& target, const NoOptions& /*options*/) {
+  if (TRY(target.deployment())->identity.empty()) {
     return failure(ExitCode::kUsage,
                    "these servers belong to no deployment: see topoctl cells adopt --help");
   }
-  SyncReport report = TRY(sync_revocations(context));
-  if (TRY(sync_registry_copies(context, report.missed))) {
+  SyncReport report = TRY(sync_revocations(target));
+  if (TRY(sync_registry_copies(target, report.missed))) {
     // The recovered cells need the revocations too.
-    context.forget_deployment();
     std::vector<std::string> updated = report.updated;
-    report = TRY(sync_revocations(context));
+    report = TRY(sync_revocations(target.refreshed()));
     std::erase_if(updated,
                   [&](const auto& one) { return std::ranges::count(report.updated, one) > 0; });
     report.updated.insert(report.updated.begin(), updated.begin(), updated.end());
   }
-  const std::vector<std::string> refreshed = TRY(refresh_registry(context));
+  const std::vector<std::string> refreshed = TRY(refresh_registry(target));
   const std::string updated =
       fmt::format("revocations were copied to {}", fmt::join(report.updated, ", "));
-  context.out().print_done(
+  target.console().print_done(
       !report.updated.empty() ? updated
       : report.missed.empty() ? "all ensembles have the same revocations and registry"
                               : "no revocation was copied",

@@ -33,7 +33,7 @@ bool is_refused_as_revoked(const MemberReport& report) {
 }
 
 Result<void> pass_barrier(const client::Options& options) {
-  const auto session = TRY(client::Client::connect(options));
+  const auto session = TRY(Connections::open(options));
   TRY(session->sync("/"));
   // A check goes through the log, behind the writes that the closed connections had sent. A member
   // that refuses it, for example with a full disk, has refused those writes too.
@@ -69,11 +69,11 @@ Verdict confirm(const client::Options& options) {
 
 }  // namespace
 
-Result<Enforcement> Enforcement::prepare(Context& context, const std::string& ensemble) {
-  Znodes& znodes = *TRY(context.znodes());
-  const std::string& cell = context.options().cell;
-  client::Options options = TRY(cell.empty() ? context.session_options()
-                                             : context.session_options(cell, znodes.addresses()));
+Result<Enforcement> Enforcement::prepare(const Target& target, const std::string& ensemble) {
+  Znodes& znodes = *TRY(target.znodes());
+  const std::string& cell = target.cell();
+  client::Options options = TRY(cell.empty() ? target.session_options()
+                                             : target.session_options(cell, znodes.addresses()));
   options.fails_if_all_down = true;
   const std::string of = ensemble.empty() ? "" : " of " + ensemble;
   const state::Configuration members = TRY(read_client_addresses(znodes));
@@ -91,7 +91,7 @@ Result<Enforcement> Enforcement::prepare(Context& context, const std::string& en
   return enforcement;
 }
 
-std::vector<std::string> Enforcement::await(const Context& context) const {
+std::vector<std::string> Enforcement::await(const Target& target) const {
   std::vector<std::future<Verdict>> verdicts;
   verdicts.reserve(members_.size());
   for (const Member& member : members_) {
@@ -101,7 +101,7 @@ std::vector<std::string> Enforcement::await(const Context& context) const {
   for (size_t i = 0; i < members_.size(); ++i) {
     const Verdict verdict = verdicts[i].get();
     if (verdict.why_not.empty()) continue;
-    context.warn(fmt::format(
+    target.console().warn(fmt::format(
         "{} has not confirmed the change: {}. {}", members_[i].name, verdict.why_not,
         verdict.is_stopped ? "It applies the change when it rejoins"
                            : "It may still serve such connections: see topoctl doctor"));
@@ -115,11 +115,11 @@ bool Enforcement::is_own_certificate_revoked() const {
       members_, [](const Member& one) { return is_refused_as_revoked(ask_first(one.options)); });
 }
 
-std::vector<std::string> await_enforcement(Context& context, const std::string& ensemble) {
-  const auto enforcement = Enforcement::prepare(context, ensemble);
-  if (enforcement) return enforcement->await(context);
+std::vector<std::string> await_enforcement(const Target& target, const std::string& ensemble) {
+  const auto enforcement = Enforcement::prepare(target, ensemble);
+  if (enforcement) return enforcement->await(target);
   const std::string name = "the servers" + (ensemble.empty() ? "" : " of " + ensemble);
-  context.warn(name + " have not confirmed the change: " + enforcement.error().what);
+  target.console().warn(name + " have not confirmed the change: " + enforcement.error().what);
   return {name};
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 
@@ -15,11 +15,12 @@ class Enforcement {
  public:
   // Lists the members of the selected ensemble. A client that revokes its own certificate must call
   // this function first. `ensemble` precedes the members' names, and may be empty.
-  [[nodiscard]] static Result<Enforcement> prepare(Context& context, const std::string& ensemble);
+  [[nodiscard]] static Result<Enforcement> prepare(const Target& target,
+                                                   const std::string& ensemble);
 
   // Waits for all members, and warns of each that does not confirm. Returns the names of those that
   // may still serve the connections, which excludes a member that is not running.
-  [[nodiscard]] std::vector<std::string> await(const Context& context) const;
+  [[nodiscard]] std::vector<std::string> await(const Target& target) const;
   // Whether a member refuses the certificate of this topoctl as revoked.
   [[nodiscard]] bool is_own_certificate_revoked() const;
 
@@ -32,7 +33,7 @@ class Enforcement {
 };
 
 // Does both steps. An ensemble whose members cannot be listed is returned in their place.
-[[nodiscard]] std::vector<std::string> await_enforcement(Context& context,
+[[nodiscard]] std::vector<std::string> await_enforcement(const Target& target,
                                                          const std::string& ensemble);
 
 }  // namespace topod::ctl

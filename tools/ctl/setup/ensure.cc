@@ -74,25 +74,26 @@ Result<std::optional<ServerId>> member_at(const RunningServer& server, const std
   return std::nullopt;
 }
 
-Result<int> ensure_server(Context& context, const Installation& place, const NewServer& wanted,
+Result<int> ensure_server(const Target& target, const Installation& place, const NewServer& wanted,
                           const ServerCheck& check) {
   const auto settings = TRY(settings_of(place));
   TRY(compare_file(settings, wanted));
   Service service(place);
   const bool was_running = service.is_running();
   if (!was_running) TRY(service.start());
-  auto server = RunningServer::await(context, place, service, std::chrono::minutes(1));
+  auto server = RunningServer::await(target, place, service, std::chrono::minutes(1));
   if (!server && server.error().code == ExitCode::kUnreachable) {
     server.error().what += ". If the other members are stopped, start them first";
   }
   if (!server) return tl::unexpected(server.error());
   TRY(compare_membership(*server, wanted));
   const bool has_changed = TRY(check(*server)) || !was_running;
-  if (service.has_systemd()) schedule_sync(context, place, *server);
+  if (service.has_systemd()) schedule_sync(target.console(), place, *server);
   const uint32_t number = settings.server_id.value();
-  say(context, fmt::format("Server {} {}{}.", number, was_running ? "is running" : "was started",
-                           has_changed ? "" : ", and nothing was changed"));
-  return done_with(context, {{"server", number}, {"changed", has_changed}});
+  say(target.console(),
+      fmt::format("Server {} {}{}.", number, was_running ? "is running" : "was started",
+                  has_changed ? "" : ", and nothing was changed"));
+  return done_with(target.console(), {{"server", number}, {"changed", has_changed}});
 }
 
 }  // namespace topod::ctl

@@ -87,21 +87,21 @@ void declare_init(CLI::App& app, InitOptions& options) {
       ->needs("--ensure");
 }
 
-Result<std::string> authority_for(const Context& context, const InitOptions& options) {
+Result<std::string> authority_for(Console& console, const InitOptions& options) {
   if (options.authority.empty()) return tls::Authority::make().pem();
   const auto saved = TRY(read_authority_option(options.authority));
   if (const std::string invalid = saved.why_invalid(wall_ms() / 1'000); !invalid.empty()) {
-    context.warn(options.authority + " " + invalid +
+    console.warn(options.authority + " " + invalid +
                  ", so clients cannot connect: check the clock, or run topoctl rekey afterwards");
   }
   if (options.trusts_old_authorities || !saved.has_predecessors()) return saved.pem();
-  context.warn(options.authority +
+  console.warn(options.authority +
                " also holds CAs from before a rekey. Their certificates are refused; to accept "
                "them, run init with --trust-old-ca");
   return saved.without_predecessors().pem();
 }
 
-Result<int> write_secrets(Context& context, const std::string& folder,
+Result<int> write_secrets(Console& console, const std::string& folder,
                           const std::string& authority) {
   const auto place = TRY(Installation::at({.name = "", .dir = folder}));
   for (const std::string& path : {place.secret_file(), place.authority_file()}) {
@@ -113,13 +113,13 @@ Result<int> write_secrets(Context& context, const std::string& folder,
   TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(place.secret_file())));
   TRY(place.write(place.secret_file(), new_secret()));
   TRY(place.write(place.authority_file(), authority));
-  say(context, place.secret_file() + ", " + place.authority_file());
-  return done_with(context,
+  say(console, place.secret_file() + ", " + place.authority_file());
+  return done_with(console,
                    {{"secret", place.secret_file()}, {"authority", place.authority_file()}});
 }
 
 // Before anything is written. A restored ensemble has the name of its backup.
-Result<void> check_backup_name(const Context& context, const InitOptions& options,
+Result<void> check_backup_name(Console& console, const InitOptions& options,
                                const Manifest& backup) {
   const ClusterIdentity& cluster = backup.cluster;
   if (!options.deployment.empty() &&
@@ -132,7 +132,7 @@ Result<void> check_backup_name(const Context& context, const InitOptions& option
   }
   if (!cluster.is_cell() || options.server.cell.empty() || options.server.cell == cluster.name)
     return {};
-  return accept_or_tell(context,
+  return accept_or_tell(console,
                         fmt::format("the backup is of {}, but this server is in cell {}",
                                     cluster.full_name(), options.server.cell),
                         false);
@@ -140,42 +140,43 @@ Result<void> check_backup_name(const Context& context, const InitOptions& option
 
 using Restored = std::optional<RestoreReport>;
 
-Result<Restored> restore_first_tree(Context& context, const InitOptions& options,
-                                    const RestoreTarget& target, const std::string& authority) {
+Result<Restored> restore_first_tree(const Target& target, const InitOptions& options,
+                                    const RestoreTarget& destination,
+                                    const std::string& authority) {
   RestoreSource source{options.backup, options.revocations_from, /*is_only_voter=*/true};
-  source.root = TRY(context.root());
+  source.root = TRY(target.root());
   source.check = [&](const Manifest& backup) {
-    return check_backup_name(context, options, backup);
+    return check_backup_name(target.console(), options, backup);
   };
   if (const auto ca = tls::Authority::parse(authority); ca && !options.authority.empty()) {
     const auto tls = tls_signed_by(*ca, options.authority, tls::Access::kReadOnly);
-    source.ask_deployment = [&context, tls](const state::State& backup) {
-      return ask_other_ensembles(context, backup, tls);
+    source.ask_deployment = [&target, tls](const state::State& backup) {
+      return ask_other_ensembles(target, backup, tls);
     };
   }
-  const auto report = TRY(restore_backup(source, target));
+  const auto report = TRY(restore_backup(source, destination));
   const ClusterIdentity& cluster = report.manifest.cluster;
-  say(context,
+  say(target.console(),
       fmt::format("Restored {} znodes{} as of {}; {} sessions and leases expired.",
                   report.manifest.znodes, cluster.empty() ? "" : " of " + cluster.full_name(),
                   report.manifest.time, report.manifest.sessions));
-  print_restore_notes(context, report);
+  print_restore_notes(target.console(), report);
   return report;
 }
 
 // Creates the data here, so that no start of a server ever has to begin an empty tree.
-Result<void> make_first_tree(Context& context, const InitOptions& options,
-                             const RestoreTarget& target, const ClusterIdentity& identity,
+Result<void> make_first_tree(Console& console, const InitOptions& options,
+                             const RestoreTarget& destination, const ClusterIdentity& identity,
                              const join::ClientList& revocations) {
   if (!options.authority.empty()) {
     TRY(accept_or_tell(
-        context,
+        console,
         "running clients that trust this CA will see an empty tree. To restore a "
         "lost ensemble, add --from-backup; to create a cell, use topoctl invite --new-cell",
         false));
   }
   if (!options.authority.empty() && !options.deployment.empty()) {
-    context.warn(
+    console.warn(
         "admin certificates of this CA, and so root on any machine that has it, become the "
         "superuser of " +
         identity.full_name() +
@@ -187,7 +188,7 @@ Result<void> make_first_tree(Context& context, const InitOptions& options,
   first.feature_level = state::kFeatureLevel;
   if (!identity.empty()) write_system_znode(first, state::kClusterPath, identity.text());
   write_system_znode(first, join::kClientsPath, revocations.text());
-  return make_data_dir(target, first, 0);
+  return make_data_dir(destination, first, 0);
 }
 
 Result<void> must_match_deployment(const RunningServer& server, const InitOptions& options) {
@@ -221,13 +222,13 @@ void remove_unfinished_tree(const std::string& data_dir) {
 }
 
 // A load balancer or a shared DNS name may stand for the members, so this is no error.
-void warn_if_unlisted(const Context& context, const NewCell& cell, const NewServer& wanted) {
+void warn_if_unlisted(Console& console, const NewCell& cell, const NewServer& wanted) {
   const auto is_own = [&](const client::Address& one) {
     return one.port == std::to_string(wanted.client_port) && is_same_host(one.host, wanted.address);
   };
   const auto listed = client::parse_addresses(cell.servers());
   if (listed && std::ranges::any_of(*listed, is_own)) return;
-  context.warn(fmt::format(
+  console.warn(fmt::format(
       "this server ({}:{}) is not among the cell's addresses, {}. Unless they lead to it, "
       "correct them with topoctl cells update on a global member",
       wanted.address, wanted.client_port, cell.servers()));
@@ -236,28 +237,28 @@ void warn_if_unlisted(const Context& context, const NewCell& cell, const NewServ
 // A script gets a token for a cell that exists if the global ensemble has forgotten it in a
 // restore. Returns whether there was one. Without a pipe, ssh keeps standard input open, so the
 // wait is limited.
-Result<bool> register_again(Context& context, const InitOptions& options, const Installation& place,
-                            const RunningServer& server) {
+Result<bool> register_again(const Target& target, const InitOptions& options,
+                            const Installation& place, const RunningServer& server) {
   pollfd input{STDIN_FILENO, POLLIN, 0};
   if (options.token.empty() &&
-      (isatty(STDIN_FILENO) == 1 || poll(&input, 1, static_cast<int>(context.timeout_ms())) != 1))
+      (isatty(STDIN_FILENO) == 1 || poll(&input, 1, static_cast<int>(target.timeout_ms())) != 1))
     return false;
   const auto token = token_from(options.token);
   if (!token) return options.token.empty() ? Result<bool>(false) : tl::unexpected(token.error());
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
   NewCell cell = TRY(NewCell::request(place, options.global, *token, identity));
-  const auto revocations = TRY(cell.claim(context, place));
+  const auto revocations = TRY(cell.claim(target, place));
   TRY(change_clients(server.znodes(),
                      [&](join::ClientList& list) { list.merge_revocations(revocations); }));
-  TRY(cell.publish(context, place));
-  say(context, "Cell " + identity.name + " was registered again.");
+  TRY(cell.publish(target, place));
+  say(target.console(), "Cell " + identity.name + " was registered again.");
   return true;
 }
 
 // Writes the data and all files. `cell` is that of an interrupted run, and is set for --global.
-Result<Restored> install_first_server(Context& context, const InitOptions& options,
+Result<Restored> install_first_server(const Target& target, const InitOptions& options,
                                       const Installation& place, std::optional<NewCell>& cell) {
-  std::string authority = TRY(authority_for(context, options));
+  std::string authority = TRY(authority_for(target.console(), options));
   const bool has_data =
       cell && cell->has_data() &&
       !storage::DataDir::is_new(storage::posix_file_system(), place.data_dir).value_or(true);
@@ -284,20 +285,20 @@ Result<Restored> install_first_server(Context& context, const InitOptions& optio
       const join::Token token = TRY(token_from(options.token, no_token));
       cell = TRY(NewCell::request(place, options.global, token, {}));
     }
-    revocations = TRY(cell->claim(context, place));
-    warn_if_unlisted(context, *cell, wanted);
+    revocations = TRY(cell->claim(target, place));
+    warn_if_unlisted(target.console(), *cell, wanted);
     identity = cell->identity();
     authority = cell->authority();
     if (wanted.cell.empty()) wanted.cell = identity.name;
   }
 
   // The data comes first: without a configuration file, nothing can open a port.
-  const RestoreTarget target{place.data_dir, "", 1};
+  const RestoreTarget destination{place.data_dir, "", 1};
   Restored restored;
   if (!options.backup.empty()) {
-    restored = TRY(restore_first_tree(context, options, target, authority));
+    restored = TRY(restore_first_tree(target, options, destination, authority));
   } else if (!has_data) {
-    TRY(make_first_tree(context, options, target, identity, revocations));
+    TRY(make_first_tree(target.console(), options, destination, identity, revocations));
   }
   if (cell) TRY(cell->note_data(place));
   TRY(place.hand_over_data());
@@ -309,38 +310,39 @@ Result<Restored> install_first_server(Context& context, const InitOptions& optio
   return restored;
 }
 
-Result<int> run_init(Context& context, const InitOptions& options) {
+Result<int> run_init(const Target& target, const InitOptions& options) {
   if (!options.secrets.empty()) {
     if (!options.deployment.empty() || !options.global.empty()) {
       return failure(ExitCode::kUsage,
                      "--secrets creates no ensemble, so it excludes --deployment and --global");
     }
-    return write_secrets(context, options.secrets, TRY(authority_for(context, options)));
+    return write_secrets(target.console(), options.secrets,
+                         TRY(authority_for(target.console(), options)));
   }
   const auto place = TRY(prepare_installation(options.server.where));
   std::optional<NewCell> cell;
   if (!options.global.empty()) cell = TRY(NewCell::interrupted(place));
   if (place.has_server() && options.server.ensures && !cell) {
     return ensure_server(
-        context, place, options.server, [&](const RunningServer& server) -> Result<bool> {
+        target, place, options.server, [&](const RunningServer& server) -> Result<bool> {
           TRY(must_match_deployment(server, options));
-          return options.global.empty() ? false : register_again(context, options, place, server);
+          return options.global.empty() ? false : register_again(target, options, place, server);
         });
   }
   Restored restored;
   if (cell && place.has_server()) {
-    TRY(cell->claim(context, place));
+    TRY(cell->claim(target, place));
   } else {
-    restored = TRY(install_first_server(context, options, place, cell));
+    restored = TRY(install_first_server(target, options, place, cell));
   }
   Service service(place);
   TRY(service.start());
-  const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
-  if (cell) TRY(cell->publish(context, place));
+  const auto server = TRY(RunningServer::await(target, place, service, std::chrono::minutes(1)));
+  if (cell) TRY(cell->publish(target, place));
   if (restored && restored->manifest.cluster.is_global()) {
-    if (const auto done = recover_cells(context, server.znodes(), restored->registry); !done) {
-      context.warn("newer cells were not registered, so run topoctl cells sync: " +
-                   done.error().what);
+    if (const auto done = recover_cells(target, server.znodes(), restored->registry); !done) {
+      target.console().warn("newer cells were not registered, so run topoctl cells sync: " +
+                            done.error().what);
     }
   }
 
@@ -352,29 +354,30 @@ Result<int> run_init(Context& context, const InitOptions& options) {
                              : has_new_ca ? "need a certificate: topoctl client NAME"
                                           : "keep their certificates.";
   const ClusterIdentity identity = TRY(read_identity(server.znodes()));
-  say(context, fmt::format("Server 1{} serves at {}. Clients {}",
-                           identity.empty() ? "" : " of " + identity.full_name(), clients, access));
+  say(target.console(),
+      fmt::format("Server 1{} serves at {}. Clients {}",
+                  identity.empty() ? "" : " of " + identity.full_name(), clients, access));
   // A script asks for each invitation that it needs, so none is left open.
   Json json = options.server.ensures ? Json{{"changed", true}}
-                                     : TRY(invite(context, server, {.machines = 2}));
+                                     : TRY(invite(target, server, {.machines = 2}));
   if (!cell && (has_new_ca || !restored)) {
-    context.out().note(fmt::format(
+    target.console().note(fmt::format(
         "Metrics are at https://{}/metrics, for clients with a certificate.{}", clients,
         options.trust_store.empty() ? " To set up Prometheus: topoctl client prometheus --read-only"
                                     : ""));
   }
-  schedule_backups(context, service, options.server);
-  schedule_sync(context, place, server);
+  schedule_backups(target.console(), service, options.server);
+  schedule_sync(target.console(), place, server);
   if (has_new_ca) {
-    context.out().note("A restore also needs " + place.authority_file() +
-                       ", which no backup contains: keep a copy in a safe place.");
+    target.console().note("A restore also needs " + place.authority_file() +
+                          ", which no backup contains: keep a copy in a safe place.");
   }
-  tell_if_unmanaged(context, place, service);
+  tell_if_unmanaged(target.console(), place, service);
   json["server"] = 1;
   json["clients"] = clients;
   if (!identity.empty()) json["cluster"] = identity.full_name();
   if (restored) json["restored"] = to_json(*restored);
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
 }  // namespace

@@ -147,10 +147,10 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
 }
 
 // A server that was alone agrees on its members and opens their port a moment after its start.
-Result<state::Configuration> await_peer_port(Context& context, const RunningServer& server) {
+Result<state::Configuration> await_peer_port(const Target& target, const RunningServer& server) {
   const std::string address = peer_address_of(server.settings());
   const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms());
+      std::chrono::steady_clock::now() + std::chrono::milliseconds(target.timeout_ms());
   const auto door = client::parse_addresses(address);
   if (!door)
     return failure(ExitCode::kUsage,
@@ -158,7 +158,7 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
   while (true) {
     auto members = TRY(read_members(server.znodes()));
     const auto connected =
-        client::BlockingConnection(std::chrono::milliseconds(context.timeout_ms()))
+        client::BlockingConnection(std::chrono::milliseconds(target.timeout_ms()))
             .connect(door->front());
     const bool has_agreed = members.version != Zxid();
     if (has_agreed && connected) return members;
@@ -174,7 +174,7 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
   }
 }
 
-Result<int> list_invitations(Context& context, const RunningServer& server) {
+Result<int> list_invitations(Console& console, const RunningServer& server) {
   const auto text = TRY(server.read(join::kInvitationsPath));
   Table table({"ID", "UNTIL", "MACHINES", "REPLACES", "USED BY", "NEW CELL"});
   Json json = Json::array();
@@ -193,13 +193,13 @@ Result<int> list_invitations(Context& context, const RunningServer& server) {
                     {"usedBy", one.used_by}});
     if (!cell.empty()) json.back()["newCell"] = cell;
   }
-  context.out().print(table, json);
-  if (table.empty()) context.out().note("There are no open invitations.");
+  console.print(table, json);
+  if (table.empty()) console.note("There are no open invitations.");
   return kDone;
 }
 
 // Empty if the machine is no member.
-Result<std::string> why_not_invite(Context& context, const RunningServer& server,
+Result<std::string> why_not_invite(Console& console, const RunningServer& server,
                                    const std::string& typed) {
   if (parse_age_ms(typed) || parse_number(typed)) {
     return failure(ExitCode::kUsage,
@@ -209,7 +209,7 @@ Result<std::string> why_not_invite(Context& context, const RunningServer& server
   const std::string machine = typed.substr(typed.rfind('@') + 1);  // as ssh takes it
   const auto id = TRY(member_at(server, machine));
   if (!id) {
-    context.out().note(machine + " is not a member yet");
+    console.note(machine + " is not a member yet");
     return "";
   }
   return fmt::format(
@@ -234,7 +234,7 @@ Result<void> must_be_new_addresses(const RunningServer& server, Registry cells,
 }
 
 // Completes the plan. Returns why the cell needs no invitation; empty if it does.
-Result<std::string> plan_cell(const Context& context, const RunningServer& server, CellPlan& plan) {
+Result<std::string> plan_cell(const Target& target, const RunningServer& server, CellPlan& plan) {
   const Deployment deployment = TRY(read_deployment(server.znodes()));
   if (!deployment.identity.is_global() || !has_built_in_ca(server.settings()) ||
       server.settings().secure_client_port < 0) {
@@ -247,7 +247,7 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
   if (!addresses) return failure(ExitCode::kUsage, "--cell-servers: " + addresses.error());
   plan.servers = addresses_text(*addresses);
   plan.deployment = deployment.identity.deployment;
-  plan.global_root = context.options().root.empty() ? kDefaultRoot : context.options().root;
+  plan.global_root = target.options().root.empty() ? kDefaultRoot : target.options().root;
   if (plan.root.empty()) plan.root = join_path(parent_of(plan.global_root), plan.name);
   const auto registered = deployment.cells.find(plan.name);
   if (registered == deployment.cells.end()) {
@@ -268,43 +268,44 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
          plan.name;
 }
 
-Result<int> invite_if_needed(Context& context, const RunningServer& server,
+Result<int> invite_if_needed(const Target& target, const RunningServer& server,
                              const InviteOptions& options) {
   Invited who = options.who;
   std::string exists;
-  if (!options.machine.empty()) exists = TRY(why_not_invite(context, server, options.machine));
+  if (!options.machine.empty())
+    exists = TRY(why_not_invite(target.console(), server, options.machine));
   if (!options.cell.name.empty())
-    exists = TRY(plan_cell(context, server, who.new_cell.emplace(options.cell)));
+    exists = TRY(plan_cell(target, server, who.new_cell.emplace(options.cell)));
   if (!exists.empty() && !options.ensures) return failure(ExitCode::kConflict, exists);
-  if (!exists.empty()) context.out().note("No invitation is needed: " + exists);
-  Json json = exists.empty() ? TRY(invite(context, server, who)) : Json::object();
+  if (!exists.empty()) target.console().note("No invitation is needed: " + exists);
+  Json json = exists.empty() ? TRY(invite(target, server, who)) : Json::object();
   if (options.ensures) json["changed"] = exists.empty();
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
-Result<int> run_invite(Context& context, const InviteOptions& options) {
+Result<int> run_invite(const Target& target, const InviteOptions& options) {
   if (options.who.replaces && options.who.machines != 1) {
     return failure(ExitCode::kUsage, "--replace invites exactly one machine");
   }
   if (options.ensures && options.machine.empty() && options.cell.name.empty()) {
     return failure(ExitCode::kUsage, "--ensure needs --for or --new-cell");
   }
-  const auto place = TRY(installation_meant(context, options.where));
+  const auto place = TRY(installation_meant(target, options.where));
   if (!options.lists && !options.cancels) TRY(complete_file(place, options));
-  const auto server = TRY(RunningServer::open(context, place));
-  if (options.lists) return list_invitations(context, server);
-  if (!options.cancels) return invite_if_needed(context, server, options);
+  const auto server = TRY(RunningServer::open(target, place));
+  if (options.lists) return list_invitations(target.console(), server);
+  if (!options.cancels) return invite_if_needed(target, server, options);
   TRY(server.change(join::kInvitationsPath, [](std::string_view text) {
     return join::Invitations{join::Invitations::parse(text, 0).last_server, {}}.text();
   }));
-  say(context, "All invitations are cancelled.");
-  return done_with(context, Json::array());
+  say(target.console(), "All invitations are cancelled.");
+  return done_with(target.console(), Json::array());
 }
 
 }  // namespace
 
-Result<Json> invite(Context& context, const RunningServer& server, const Invited& who) {
-  const auto members = TRY(await_peer_port(context, server));
+Result<Json> invite(const Target& target, const RunningServer& server, const Invited& who) {
+  const auto members = TRY(await_peer_port(target, server));
   if (who.replaces && member_of(members, ServerId(*who.replaces)) == nullptr) {
     return failure(ExitCode::kNotFound, fmt::format("server {} is not a member", *who.replaces));
   }
@@ -331,11 +332,11 @@ Result<Json> invite(Context& context, const RunningServer& server, const Invited
   const std::string invited = who.new_cell        ? "The first server of cell " + who.new_cell->name
                               : who.machines == 1 ? "One more machine"
                                                   : fmt::format("{} more machines", who.machines);
-  say(context,
+  say(target.console(),
       fmt::format("{} may {} within {}. As root:", invited, who.new_cell ? "be created" : "join",
                   who.minutes == 60 ? "an hour" : fmt::format("{} min", who.minutes)));
-  say(context, fmt::format("topoctl {} {} {}", who.new_cell ? "init --global" : "join",
-                           shell_word(address), text_of(token)));
+  say(target.console(), fmt::format("topoctl {} {} {}", who.new_cell ? "init --global" : "join",
+                                    shell_word(address), text_of(token)));
   return Json{{"address", address},
               {"token", text_of(token)},
               {"machines", who.machines},

@@ -11,7 +11,7 @@
 #include "server/tls/session.h"
 #include "tools/client/address.h"
 #include "tools/client/blocking_connection.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/data/password.h"
 
 namespace topod::ctl {
@@ -68,20 +68,20 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
   const auto own =
       tls::parse_key_store(tls::KeyFiles::read(key_store).value_or(tls::KeyFiles()).bytes, {});
   // Whose certificate it shows does not matter: it has to prove that it knows the token.
-  const auto context = tls::make_context({.keys = own ? &*own : nullptr,
-                                          .peer = config::PeerCertificate::kNone,
-                                          .with_tls_1_2 = false});
-  if (!context) return failure(ExitCode::kUsage, key_store + ": " + context.error());
+  const auto target = tls::make_context({.keys = own ? &*own : nullptr,
+                                         .peer = config::PeerCertificate::kNone,
+                                         .with_tls_1_2 = false});
+  if (!target) return failure(ExitCode::kUsage, key_store + ": " + target.error());
   const auto unreachable = [&](const std::string& why) {
     return failure(ExitCode::kUnreachable, address + " cannot be reached: " + why);
   };
   static constexpr std::array<unsigned char, 3> kHttp2 = {2, 'h', '2'};
-  SSL_CTX_set_alpn_protos(context->get(), kHttp2.data(), kHttp2.size());
+  SSL_CTX_set_alpn_protos(target->get(), kHttp2.data(), kHttp2.size());
   client::BlockingConnection connection(kAnswerPatience);
   connection.set_deadline(std::chrono::steady_clock::now() + kConnectPatience);
   if (const auto made = connection.connect(members->front()); !made)
     return unreachable(made.error().why);
-  const tls::Session& session = connection.start_tls(**context, own.has_value());
+  const tls::Session& session = connection.start_tls(**target, own.has_value());
   tl::expected<bool, client::ConnectionError> is_open = true;
   for (std::string none; is_open.value_or(false) && !session.is_established();)
     is_open = connection.receive(none);

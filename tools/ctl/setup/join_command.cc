@@ -60,7 +60,7 @@ std::string address_beside(const std::string& member, const std::string& seen_as
 
 // A replacement takes the cell and the certificate names. At the same peer address it also takes
 // the id, so it is the same member with an empty data directory, and no client has to learn of it.
-Result<void> inherit(const Context& context, join::JoinResponse& response, NewServer& wanted) {
+Result<void> inherit(Console& console, join::JoinResponse& response, NewServer& wanted) {
   auto ensemble = state::parse_configuration(response.members);
   const state::ConfiguredMember* old =
       response.replaces && ensemble ? member_of(*ensemble, ServerId(*response.replaces)) : nullptr;
@@ -81,7 +81,7 @@ Result<void> inherit(const Context& context, join::JoinResponse& response, NewSe
       (old->client ? *old->client : old->secure_client.value_or(HostPort{"", wanted.client_port}))
           .port;
   if (port != wanted.client_port || wanted.cell != old->cell) {
-    context.warn(fmt::format(
+    console.warn(fmt::format(
         "server {} keeps its client port {} and its cell. To change them: topoctl member move",
         *response.replaces, port));
   }
@@ -112,8 +112,7 @@ Result<void> must_have_own_address(const join::JoinResponse& response, const New
   return {};
 }
 
-Result<void> get_files(const Context& context, const Installation& place,
-                       const JoinOptions& options) {
+Result<void> get_files(Console& console, const Installation& place, const JoinOptions& options) {
   TRY(place.must_be_free());
   std::optional<Failure> no_token;
   if (options.server.ensures) {
@@ -135,7 +134,7 @@ Result<void> get_files(const Context& context, const Installation& place,
       .token_id = "", .server = options.number, .has_key_store = !wanted.key_store.empty()};
   auto [response, seen_as] = TRY(request_join(options.member, token, request, wanted.key_store,
                                               std::chrono::seconds(options.wait_s)));
-  TRY(inherit(context, response, wanted));
+  TRY(inherit(console, response, wanted));
   if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
   TRY(must_have_own_address(response, wanted));
 
@@ -199,7 +198,7 @@ std::optional<ServerId> replaced_server(const Installation& place) {
 
 // Two servers must not run with one id. The old machine may still be up if its name was given to
 // this one. After a reset, the members take a few seconds to notice that it is gone.
-Result<void> await_old_server(const Context& context, const Installation& place,
+Result<void> await_old_server(const Target& target, const Installation& place,
                               std::chrono::seconds patience) {
   const auto settings = TRY(settings_of(place));
   if (replaced_server(place) != settings.server_id || Service(place).is_running()) return {};
@@ -213,7 +212,7 @@ Result<void> await_old_server(const Context& context, const Installation& place,
     const auto old = std::ranges::find(reports, settings.server_id.value(), &MemberReport::id);
     return old == reports.end() || (!old->runs && old->link != MemberReport::Link::kUp);
   };
-  const Servers servers{*addresses, tls, {context.timeout_ms(), tls.get()}};
+  const Servers servers{*addresses, tls, {target.timeout_ms(), tls.get()}};
   if (is_gone(poll_members(servers, static_cast<double>(patience.count()), is_gone))) return {};
   return failure(
       ExitCode::kConflict,
@@ -223,7 +222,7 @@ Result<void> await_old_server(const Context& context, const Installation& place,
 }
 
 // A member with a new data directory votes only once the others have admitted that directory.
-Result<void> await_vote(const Context& context, const RunningServer& server,
+Result<void> await_vote(const Target& target, const RunningServer& server,
                         std::chrono::seconds patience) {
   const uint32_t number = server.settings().server_id.value();
   const auto why_not = [&](const std::vector<MemberReport>& reports) {
@@ -232,7 +231,7 @@ Result<void> await_vote(const Context& context, const RunningServer& server,
     return self == members.end() ? "it has no leader" : why_unavailable(reports, *self);
   };
   const Servers servers{
-      {{server.socket(), ""}}, nullptr, {context.timeout_ms(), server.znodes().tls()}};
+      {{server.socket(), ""}}, nullptr, {target.timeout_ms(), server.znodes().tls()}};
   const std::string why =
       why_not(poll_members(servers, static_cast<double>(patience.count()),
                            [&](const auto& reports) { return why_not(reports).empty(); }));
@@ -242,13 +241,13 @@ Result<void> await_vote(const Context& context, const RunningServer& server,
       fmt::format("server {} has not rejoined; run topoctl join to wait again: {}", number, why));
 }
 
-Result<int> finish_joining(Context& context, const Installation& place, Service& service,
+Result<int> finish_joining(const Target& target, const Installation& place, Service& service,
                            const JoinOptions& options) {
   const std::chrono::seconds patience(options.wait_s);
   const auto began = std::chrono::steady_clock::now();
   const auto settings = TRY(settings_of(place));
   const uint32_t number = settings.server_id.value();
-  const auto server = RunningServer::await(context, place, service, patience);
+  const auto server = RunningServer::await(target, place, service, patience);
   if (!server && server.error().code != ExitCode::kUnreachable)
     return tl::unexpected(server.error());
   if (!server) {
@@ -262,8 +261,8 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
       settings.client_port < 0 ? settings.secure_client_port : settings.client_port;
   const std::string peer = peer_address_of(settings);
   const std::string clients = fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), port);
-  say(context, fmt::format("Server {} caught up in {:.1f} s and serves at {}.", number,
-                           took.count(), clients));
+  say(target.console(), fmt::format("Server {} caught up in {:.1f} s and serves at {}.", number,
+                                    took.count(), clients));
 
   const std::optional<ServerId> replaces = replaced_server(place);
   const auto members = become_member(*server, replaces, patience);
@@ -272,24 +271,26 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
                    fmt::format("server {} is not a member yet; run topoctl join to retry: {}",
                                number, members.error().what));
   }
-  if (replaces == settings.server_id) TRY(await_vote(context, *server, patience));
+  if (replaces == settings.server_id) TRY(await_vote(target, *server, patience));
   std::error_code ignored;
   std::filesystem::remove(place.joining_file(), ignored);
-  say(context, standing_of(*members, settings.server_id));
+  say(target.console(), standing_of(*members, settings.server_id));
   if (replaces == settings.server_id) {
-    say(context, "It has the id and address of the old server, so clients need no change.");
+    say(target.console(),
+        "It has the id and address of the old server, so clients need no change.");
   } else if (replaces) {
-    say(context, fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
-                             "leave on its machine.",
-                             replaces->value()));
-    tell_new_addresses(context, settings,
+    say(target.console(),
+        fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
+                    "leave on its machine.",
+                    replaces->value()));
+    tell_new_addresses(target.console(), settings,
                        read_client_addresses(server->znodes()).value_or(members->ensemble));
   }
   const bool votes = !is_observer(members->ensemble, settings.server_id);
-  schedule_sync(context, place, *server);
+  schedule_sync(target.console(), place, *server);
   Json json = {{"server", number}, {"clients", clients}, {"votes", votes}};
   if (options.server.ensures) json["changed"] = true;
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
 Result<void> must_know_member(const RunningServer& server, const std::string& address) {
@@ -298,31 +299,31 @@ Result<void> must_know_member(const RunningServer& server, const std::string& ad
                                           " is no member of its ensemble. Nothing was changed");
 }
 
-Result<int> run_join(Context& context, const JoinOptions& options) {
+Result<int> run_join(const Target& target, const JoinOptions& options) {
   const auto place = TRY(prepare_installation(options.server.where));
   const auto is_joining = [&] { return access(place.joining_file().c_str(), F_OK) == 0; };
   if (place.has_server() && options.server.ensures && !is_joining() && !options.runs) {
-    return ensure_server(context, place, options.server, [&](const RunningServer& server) {
+    return ensure_server(target, place, options.server, [&](const RunningServer& server) {
       return must_know_member(server, options.member).map([] { return false; });
     });
   }
   if (!place.has_server() || !(is_joining() || options.runs))
-    TRY(get_files(context, place, options));
-  if (is_joining()) TRY(await_old_server(context, place, std::chrono::seconds(options.wait_s)));
+    TRY(get_files(target.console(), place, options));
+  if (is_joining()) TRY(await_old_server(target, place, std::chrono::seconds(options.wait_s)));
   Service service(place);
   if (options.runs) {
     // The server is the process that the container knows, and leaves no child of it unburied.
     std::signal(SIGCHLD, SIG_IGN);
-    if (const auto resumed = resume_rekey(context, place); !resumed) {
-      context.warn("a rekey in progress cannot be continued: " + resumed.error().what);
+    if (const auto resumed = resume_rekey(target, place); !resumed) {
+      target.console().warn("a rekey in progress cannot be continued: " + resumed.error().what);
     }
     if (!is_joining() || fork() != 0) return tl::unexpected(service.become());
   } else {
     TRY(service.start());
   }
-  const int code = TRY(finish_joining(context, place, service, options));
-  schedule_backups(context, service, options.server);
-  if (!options.runs) tell_if_unmanaged(context, place, service);
+  const int code = TRY(finish_joining(target, place, service, options));
+  schedule_backups(target.console(), service, options.server);
+  if (!options.runs) tell_if_unmanaged(target.console(), place, service);
   return code;
 }
 

@@ -37,7 +37,7 @@ struct Departure {
   state::Configuration rest;  // the remaining members, with their client addresses
 };
 
-Result<Departure> take_out(Context& context, const RunningServer& server, bool yes) {
+Result<Departure> take_out(const Target& target, const RunningServer& server, bool yes) {
   using std::chrono::steady_clock;
   const ServerId self = server.settings().server_id;
   Znodes& znodes = server.znodes();
@@ -53,13 +53,13 @@ Result<Departure> take_out(Context& context, const RunningServer& server, bool y
     std::erase_if(departure.rest.members, [&](const auto& one) { return one.id == self; });
     if (member_of(members, self) == nullptr) return departure;
     const auto present = TRY(read_roster(znodes, members));
-    const auto wanted = TRY(wanted_roster(context, znodes, present, MemberAction::kRemove,
+    const auto wanted = TRY(wanted_roster(target, znodes, present, MemberAction::kRemove,
                                           {std::to_string(self.value())}));
     // The plan changes if another server has left or failed since the last attempt.
     const std::string plan =
         state::version_line(members.version) + state::lines_of(wanted.ensemble.members);
     if (std::exchange(checked_plan, plan) != plan) {
-      TRY(await_safe_change(context, znodes, members, wanted.ensemble, yes,
+      TRY(await_safe_change(target, znodes, members, wanted.ensemble, yes,
                             std::chrono::duration<double>(kCatchUpPatience).count()));
       began = steady_clock::now();
     }
@@ -86,12 +86,12 @@ Result<Departure> take_out(Context& context, const RunningServer& server, bool y
   }
 }
 
-Result<int> run_leave(Context& context, const LeaveOptions& options) {
-  const auto place = TRY(installation_meant(context, options.where));
+Result<int> run_leave(const Target& target, const LeaveOptions& options) {
+  const auto place = TRY(installation_meant(target, options.where));
   TRY(place.must_be_changeable());
-  const auto server = TRY(RunningServer::open(context, place));
+  const auto server = TRY(RunningServer::open(target, place));
   const config::Config& settings = server.settings();
-  const Departure departure = TRY(take_out(context, server, options.yes));
+  const Departure departure = TRY(take_out(target, server, options.yes));
   server.znodes().client().close();
   // Before the stop, which ends a container and this program with it. Without its file nothing can
   // start it again, and the machine is free for another one.
@@ -112,12 +112,12 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
                                "be deleted",
                                number, kept));
   }
-  say(context,
+  say(target.console(),
       fmt::format("Server {} has left and is stopped. Its secrets are deleted; its data is in {}.",
                   number, settings.data_dir));
-  if (!departure.role_changes.empty()) say(context, departure.role_changes);
-  tell_new_addresses(context, settings, departure.rest);
-  return done_with(context, {{"server", number}, {"dataDir", settings.data_dir}});
+  if (!departure.role_changes.empty()) say(target.console(), departure.role_changes);
+  tell_new_addresses(target.console(), settings, departure.rest);
+  return done_with(target.console(), {{"server", number}, {"dataDir", settings.data_dir}});
 }
 
 }  // namespace

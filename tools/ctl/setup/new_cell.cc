@@ -112,17 +112,17 @@ Result<void> NewCell::note_data(const Installation& place) {
   return save(place);
 }
 
-Result<Znodes> NewCell::connect_global(const Context& context, const Installation& place) const {
+Result<Znodes> NewCell::connect_global(const Target& target, const Installation& place) const {
   const auto authority = tls::Authority::parse(authority_);
   if (!authority)
     return failure(ExitCode::kFailed, place.new_cell_file() + " " + authority.error());
   const client::Options options{
       .servers = global_servers_,
-      .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+      .call_timeout_ms = static_cast<int32_t>(target.timeout_ms()),
       .tls = tls_signed_by(*authority, place.new_cell_file(), tls::Access::kAdmin)};
-  auto client = client::Client::connect(options);
+  auto client = Connections::open(options, no_session);
   if (client) return Znodes(global_servers_, options.tls, true, std::move(*client));
-  Failure why = no_session(client.error(), options);
+  Failure why = client.error();
   why.what = fmt::format(
       "cell {} is not complete, because the global servers were not reached: {}. Run this "
       "command again, which needs no new token; to give up, delete {}",
@@ -130,8 +130,8 @@ Result<Znodes> NewCell::connect_global(const Context& context, const Installatio
   return tl::unexpected(why);
 }
 
-Result<join::ClientList> NewCell::claim(const Context& context, const Installation& place) {
-  Znodes global = TRY(connect_global(context, place));
+Result<join::ClientList> NewCell::claim(const Target& target, const Installation& place) {
+  Znodes global = TRY(connect_global(target, place));
   auto claimed = register_cell(global, plan_.name, {plan_.name, id_, plan_.servers}, false);
   if (!claimed && claimed.error().code == ExitCode::kConflict) {
     forget_new_cell(place);
@@ -148,13 +148,13 @@ Result<join::ClientList> NewCell::claim(const Context& context, const Installati
   return revocations;
 }
 
-Result<void> NewCell::publish(Context& context, const Installation& place) const {
-  Znodes global = TRY(connect_global(context, place));
-  TRY(create_cell_info(context, global, cell_info_path(plan_.global_root, plan_.name),
+Result<void> NewCell::publish(const Target& target, const Installation& place) const {
+  Znodes global = TRY(connect_global(target, place));
+  TRY(create_cell_info(target.console(), global, cell_info_path(plan_.global_root, plan_.name),
                        {{"server_address", plan_.servers}, {"root", plan_.root}}));
   const auto tls =
       tls_signed_by(*tls::Authority::parse(authority_), place.new_cell_file(), tls::Access::kAdmin);
-  announce_registry(context, global, plan_.global_root, [&](const auto&, const auto& servers) {
+  announce_registry(target, global, plan_.global_root, [&](const auto&, const auto& servers) {
     return client::Options{.servers = servers, .tls = tls};
   });
   forget_new_cell(place);

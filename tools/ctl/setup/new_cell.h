@@ -15,7 +15,7 @@
 
 #include "server/join/client_list.h"
 #include "server/join/token.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/setup/installation.h"
 
 namespace topod::ctl {
@@ -50,13 +50,13 @@ class NewCell {
   [[nodiscard]] Result<void> note_data(const Installation& place);
 
   // Steps 1 and 2. Drops the retired CAs from `authority`.
-  [[nodiscard]] Result<join::ClientList> claim(const Context& context, const Installation& place);
+  [[nodiscard]] Result<join::ClientList> claim(const Target& target, const Installation& place);
   // Step 3.
-  [[nodiscard]] Result<void> publish(Context& context, const Installation& place) const;
+  [[nodiscard]] Result<void> publish(const Target& target, const Installation& place) const;
 
  private:
   [[nodiscard]] Result<void> save(const Installation& place) const;
-  [[nodiscard]] Result<Znodes> connect_global(const Context& context,
+  [[nodiscard]] Result<Znodes> connect_global(const Target& target,
                                               const Installation& place) const;
 
   CellPlan plan_;

@@ -14,7 +14,7 @@
 #include "server/config/machine.h"
 #include "tools/ctl/base/listeners.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 

@@ -72,8 +72,8 @@ void declare_rekey(CLI::App& app, RekeyOptions& options) {
   declare_where(app, options.where);
 }
 
-std::vector<MemberReport> member_reports(const Context& context, const RunningServer& server) {
-  return ask_members({{server.socket(), ""}}, {context.timeout_ms(), server.znodes().tls()});
+std::vector<MemberReport> member_reports(const Target& target, const RunningServer& server) {
+  return ask_members({{server.socket(), ""}}, {target.timeout_ms(), server.znodes().tls()});
 }
 
 std::string servers_text(const std::vector<uint32_t>& ids) {
@@ -89,12 +89,13 @@ Result<ClusterIdentity> identity_for_ca(const RunningServer& server) {
 }
 
 // Outside a deployment, topoctl can neither see nor change the CA of the cells.
-void warn_of_other_cells(Context& context, const ClusterIdentity& identity) {
-  const std::string cells = identity.empty() ? other_cells(context) : "";
+void warn_of_other_cells(const Target& target, const ClusterIdentity& identity) {
+  const std::string cells = identity.empty() ? other_cells(target) : "";
   if (cells.empty()) return;
-  context.warn("this does not cover the cells " + cells +
-               ". If they share this CA, new client files fail there until they have the new one: "
-               "see deployment.md#rotating-the-ca");
+  target.console().warn(
+      "this does not cover the cells " + cells +
+      ". If they share this CA, new client files fail there until they have the new one: "
+      "see deployment.md#rotating-the-ca");
 }
 
 // ---- --finish ----------------------------------------------------------------------------------
@@ -137,29 +138,29 @@ std::string cost_of_finish(const Retirement& lost) {
   return costs.empty() ? "" : fmt::format("--finish {}", fmt::join(costs, "; and it "));
 }
 
-Result<void> must_be_complete(const Context& context, const Installation& place,
+Result<void> must_be_complete(const Target& target, const Installation& place,
                               const config::Config& settings) {
   const auto rekeying = Rekeying::in_progress(settings);
   if (!rekeying) return {};
-  const auto progress = TRY(rekeying->run(context, place, kLastStepsPatience, needs_no_operator));
+  const auto progress = TRY(rekeying->run(target, place, kLastStepsPatience, needs_no_operator));
   if (progress.is_done) return {};
   return failure(ExitCode::kConflict,
                  "not all members have the new CA: run topoctl rekey to continue");
 }
 
 // Why the old CA should not be retired from here yet; empty if it may.
-Result<std::string> why_finish_is_early(Context& context, const ClusterIdentity& identity,
+Result<std::string> why_finish_is_early(const Target& target, const ClusterIdentity& identity,
                                         const std::string& ca) {
   if (identity.is_cell()) {
     return "only the global ensemble knows whether all clients have new certificates: run topoctl "
            "rekey --finish on a global member first, or again if it has missed this cell";
   }
-  const std::string lag = identity.is_global() ? TRY(why_cells_lag(context, ca)) : "";
+  const std::string lag = identity.is_global() ? TRY(why_cells_lag(target, ca)) : "";
   return lag.empty() ? "" : lag + ": first run topoctl rekey --authority there";
 }
 
 // Returns the exit code.
-Result<int> retire_everywhere(Context& context, const RunningServer& server,
+Result<int> retire_everywhere(const Target& target, const RunningServer& server,
                               const ClusterIdentity& identity, const tls::Authority& authority,
                               std::vector<std::string>& shut_out) {
   const std::string ca = authority.name();
@@ -171,18 +172,18 @@ Result<int> retire_everywhere(Context& context, const RunningServer& server,
     if (std::ranges::count(shut_out, name) == 0) shut_out.push_back(name);
   }
   std::vector<std::string> missed;
-  if (identity.is_global()) missed = TRY(retire_in_cells(context, ca));
+  if (identity.is_global()) missed = TRY(retire_in_cells(target, ca));
   if (has_built_in_ca(server.settings())) {
-    static_cast<void>(await_enforcement(context, ""));  // It warns of missing members.
+    static_cast<void>(await_enforcement(target, ""));  // It warns of missing members.
   }
-  say(context,
+  say(target.console(),
       missed.empty()
           ? "Certificates from the old CA are no longer accepted."
           : fmt::format("Certificates from the old CA are still accepted in {}. Repeat this "
                         "command when all cells have the new CA.",
                         fmt::join(missed, ", ")));
   if (!shut_out.empty()) {
-    say(context,
+    say(target.console(),
         fmt::format("Locked out until they get new certificates: {}", fmt::join(shut_out, ", ")));
   }
   // This member needs the old CA to verify the servers of a cell that lags.
@@ -191,87 +192,87 @@ Result<int> retire_everywhere(Context& context, const RunningServer& server,
   if (authority.has_predecessors()) {
     const std::string& path = server.settings().client_tls.authority_file;
     const auto written = write_owned(path, authority.without_retired(ca).pem(), owner_of(path));
-    if (!written) context.warn("the old CA stays in its file: " + written.error().what);
+    if (!written) target.console().warn("the old CA stays in its file: " + written.error().what);
     ask_to_read_files(server.socket());
   }
   return kDone;
 }
 
-Result<Retirement> examine_retirement(Context& context, const RunningServer& server,
+Result<Retirement> examine_retirement(const Target& target, const RunningServer& server,
                                       const ClusterIdentity& identity, const std::string& ca) {
   Retirement lost{clients_of_old_cas(TRY(read_clients(server.znodes())), ca)};
-  for (const MemberReport& report : member_reports(context, server))
+  for (const MemberReport& report : member_reports(target, server))
     lost.add_connections(report, identity.name);
-  if (identity.is_global()) TRY(add_retirement_in_cells(context, ca, lost));
+  if (identity.is_global()) TRY(add_retirement_in_cells(target, ca, lost));
   return lost;
 }
 
 // Waits for a moment if nothing but open connections is left, because their clients may be about to
 // reconnect with new files.
-Result<Retirement> await_reconnections(Context& context, const RunningServer& server,
+Result<Retirement> await_reconnections(const Target& target, const RunningServer& server,
                                        const ClusterIdentity& identity, const std::string& ca) {
   const auto deadline = std::chrono::steady_clock::now() + kReconnectPatience;
   for (bool is_first = true;; is_first = false) {
-    Retirement lost = TRY(examine_retirement(context, server, identity, ca));
+    Retirement lost = TRY(examine_retirement(target, server, identity, ca));
     if (lost.connections == 0 || !lost.clients.empty() ||
         std::chrono::steady_clock::now() >= deadline)
       return lost;
     if (is_first)
-      context.out().note("Waiting for the connections with an old certificate to close.");
+      target.console().note("Waiting for the connections with an old certificate to close.");
     std::this_thread::sleep_for(5 * kSetupPoll);
   }
 }
 
-Result<int> retire_old_cas(Context& context, const RunningServer& server, const Installation& place,
-                           const RekeyOptions& options) {
+Result<int> retire_old_cas(const Target& target, const RunningServer& server,
+                           const Installation& place, const RekeyOptions& options) {
   const config::Config& settings = server.settings();
   if (settings.client_tls.authority_file.empty()) {
     return failure(ExitCode::kUsage,
                    "there is no authority.pem on this machine, so there is no old CA to retire");
   }
-  TRY(must_be_complete(context, place, settings));
+  TRY(must_be_complete(target, place, settings));
   const auto authority = TRY(authority_of(settings));
   const std::string ca = authority.name();
   const auto before = TRY(read_clients(server.znodes()));
   const auto identity = TRY(identity_for_ca(server));
-  warn_of_other_cells(context, identity);
+  warn_of_other_cells(target, identity);
   Retirement lost{clients_of_old_cas(before, ca)};
   std::vector<uint32_t> others;
   std::string too_early;
   if (before.sole_authority != ca && (authority.has_predecessors() || identity.is_cell())) {
-    for (const MemberReport& report : member_reports(context, server)) {
+    for (const MemberReport& report : member_reports(target, server)) {
       if (report.id && *report.id != settings.server_id.value()) others.push_back(*report.id);
     }
-    too_early = TRY(why_finish_is_early(context, identity, ca));
+    too_early = TRY(why_finish_is_early(target, identity, ca));
     const bool waits = too_early.empty() && !options.is_dry_run && !options.yes;
-    lost = TRY((waits ? await_reconnections : examine_retirement)(context, server, identity, ca));
+    lost = TRY((waits ? await_reconnections : examine_retirement)(target, server, identity, ca));
   }
   std::string cost = cost_of_finish(lost);
   if (!too_early.empty()) cost = too_early + (cost.empty() ? "" : "; and " + cost);
   if (options.is_dry_run) {
-    say(context, (cost.empty() ? "--finish locks out no known client" : cost) + ".");
-    say(context, "Nothing was changed.");
+    say(target.console(), (cost.empty() ? "--finish locks out no known client" : cost) + ".");
+    say(target.console(), "Nothing was changed.");
     Json json = retirement_json(lost);
     json["dryRun"] = true;
-    return done_with(context, json);
+    return done_with(target.console(), json);
   }
   // Scripts that were written before deployments existed are only warned.
-  TRY(identity.empty() ? accept_or_tell(context, cost, options.yes)
+  TRY(identity.empty() ? accept_or_tell(target.console(), cost, options.yes)
                        : accept_cost(cost, options.yes));
-  const int code = TRY(retire_everywhere(context, server, identity, authority, lost.clients));
+  const int code = TRY(retire_everywhere(target, server, identity, authority, lost.clients));
   if (code == kDone && !others.empty()) {
-    context.out().note(
+    target.console().note(
         "To remove the old CA from their authority.pem, too, run topoctl rekey --finish on " +
         servers_text(others) + (identity.is_global() ? ", and on all members of the cells." : "."));
   }
-  static_cast<void>(done_with(context, retirement_json(lost)));
+  static_cast<void>(done_with(target.console(), retirement_json(lost)));
   return code;
 }
 
 // ---- a new secret and CA -----------------------------------------------------------------------
 
-Result<void> all_must_run(const Context& context, const RunningServer& server) {
-  for (const MemberReport& report : member_reports(context, server)) {
+Result<void> all_must_run(const Target& target, const RunningServer& server) {
+  for (const MemberReport& report : member_reports(target, server)) {
     if (report.answers() || report.is_unknown()) continue;
     return failure(
         ExitCode::kUnreachable,
@@ -294,7 +295,7 @@ Result<std::string> given_authority(const std::string& file, const tls::Authorit
 }
 
 // The rekey in progress on this machine, or a new one.
-Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
+Result<Rekeying> own_rekey(const Target& target, const RunningServer& server,
                            const RekeyOptions& options) {
   const config::Config& settings = server.settings();
   if (auto kept = Rekeying::in_progress(settings)) {
@@ -303,7 +304,7 @@ Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
       static_cast<void>(read_authority_option("-"));
     return std::move(*kept);
   }
-  TRY(all_must_run(context, server));
+  TRY(all_must_run(target, server));
   if (settings.client_tls.authority_file.empty()) {
     if (options.authority.empty()) return Rekeying(settings, new_secret());
     return failure(ExitCode::kUsage, "this server has no authorityFile: remove --authority");
@@ -311,7 +312,7 @@ Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
   const auto list = TRY(read_clients(server.znodes()));
   const auto authority = TRY(authority_of(settings)).without_retired(list.sole_authority);
   const auto identity = TRY(identity_for_ca(server));
-  warn_of_other_cells(context, identity);
+  warn_of_other_cells(target, identity);
   if (!options.authority.empty()) {
     return Rekeying(settings, new_secret() + TRY(given_authority(options.authority, authority,
                                                                  list.sole_authority)));
@@ -325,7 +326,7 @@ Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
             "topoctl rekey --authority here");
   }
   if (identity.is_global() && authority.has_predecessors()) {
-    const std::string lag = TRY(why_cells_lag(context, authority.name()));
+    const std::string lag = TRY(why_cells_lag(target, authority.name()));
     TRY(accept_cost(lag.empty() ? "" : "the previous rotation is not complete: " + lag,
                     options.yes));
   }
@@ -336,7 +337,7 @@ Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
                                authority.predecessors()));
   }
   if (!authority.can_cross_sign()) {
-    TRY(accept_or_tell(context,
+    TRY(accept_or_tell(target.console(),
                        "a path length constraint prevents the old CA from signing the new one, so "
                        "clients cannot connect until they have the new ca.pem",
                        options.yes));
@@ -383,29 +384,29 @@ std::string progress_text(const Rekeying::Progress& progress) {
 }
 
 // Shows each change of who is missing, but not the short waits between the steps.
-Result<Rekeying::Progress> await_members(Context& context, const Installation& place,
+Result<Rekeying::Progress> await_members(const Target& target, const Installation& place,
                                          const Rekeying& rekeying) {
   constexpr int kPollsBeforeShown = 10;
   std::string last;
   int polls = 0;
-  return rekeying.run(context, place, kRekeyPatience, [&](const Rekeying::Progress& progress) {
+  return rekeying.run(target, place, kRekeyPatience, [&](const Rekeying::Progress& progress) {
     const std::string text = progress_text(progress);
     polls = std::exchange(last, text) == text ? polls + 1 : 0;
-    if (polls == (progress.step == 1 ? 0 : kPollsBeforeShown)) context.out().note(text);
+    if (polls == (progress.step == 1 ? 0 : kPollsBeforeShown)) target.console().note(text);
     return true;
   });
 }
 
-void say_line_for_others(Context& context, const config::Config& settings,
+void say_line_for_others(Console& console, const config::Config& settings,
                          const Rekeying& rekeying) {
   const std::string address = peer_address_of(settings);
   const std::string token = text_of(join::new_token(rekeying.secret()));
-  say(context, "On each other member, as root:");
-  say(context, "topoctl rekey " + shell_word(address) + " " + token);
-  if (context.out().is_json()) {
-    context.out().print_json_line({{"address", address}, {"token", token}});
+  say(console, "On each other member, as root:");
+  say(console, "topoctl rekey " + shell_word(address) + " " + token);
+  if (console.is_json()) {
+    console.print_json_line({{"address", address}, {"token", token}});
   }
-  context.out().flush();
+  console.flush();
 }
 
 std::string next_step(const RunningServer& server) {
@@ -450,16 +451,16 @@ Result<void> must_have_single_ca_file(const config::Config& settings) {
                              settings.client_tls.authority_file, key_file));
 }
 
-Result<int> run_rekey(Context& context, const RekeyOptions& options) {
-  const auto place = TRY(installation_meant(context, options.where));
-  if (options.resumes) return resume_rekey(context, place).map([] { return kDone; });
-  const auto server = TRY(RunningServer::open(context, place));
-  context.use_local_server(place.config_file);
+Result<int> run_rekey(const Target& given, const RekeyOptions& options) {
+  const auto place = TRY(installation_meant(given, options.where));
+  if (options.resumes) return resume_rekey(given, place).map([] { return kDone; });
+  const auto server = TRY(RunningServer::open(given, place));
+  const Target target = given.of_local_server(place.config_file);
   const config::Config& settings = server.settings();
   // --finish changes the tree, and needs to write no file.
   if (!options.finishes) TRY(must_own_secrets(settings));
   TRY(must_have_single_ca_file(settings));
-  if (options.finishes) return retire_old_cas(context, server, place, options);
+  if (options.finishes) return retire_old_cas(target, server, place, options);
   if (settings.peer_secret_next_file.empty()) {
     return failure(ExitCode::kUsage, place.config_file +
                                          " lacks peerSecretNextFile=" + place.next_secret_file() +
@@ -467,21 +468,21 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   }
   const bool is_first = options.member.empty();
   const auto rekeying =
-      TRY(is_first ? own_rekey(context, server, options) : rekey_from(settings, options));
+      TRY(is_first ? own_rekey(target, server, options) : rekey_from(settings, options));
   const size_t members = TRY(read_members(server.znodes())).members.size();
   TRY(rekeying.keep());
   if (members > 1) {
     const auto detached = continue_in_background(place, options.where);
     // The initiator waits, so it can do without.
     if (!detached && (!is_first || options.skips_waiting)) return tl::unexpected(detached.error());
-    if (is_first) say_line_for_others(context, settings, rekeying);
+    if (is_first) say_line_for_others(target.console(), settings, rekeying);
     if (options.skips_waiting) return kDone;
   }
   const auto progress =
-      TRY(is_first ? await_members(context, place, rekeying)
-                   : rekeying.run(context, place, kLastStepsPatience, needs_no_operator));
+      TRY(is_first ? await_members(target, place, rekeying)
+                   : rekeying.run(target, place, kLastStepsPatience, needs_no_operator));
   if (progress.is_done) {
-    say(context,
+    say(target.console(),
         fmt::format("{} the new secret.{}",
                     progress.members == 1 ? "The server has"
                                           : fmt::format("All {} members have", progress.members),
@@ -492,12 +493,12 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
                        progress_text(progress) +
                        " Run topoctl rekey to print a new command for them");
   } else {
-    say(context, progress_text(progress) + " The rekey continues in the background.");
+    say(target.console(), progress_text(progress) + " The rekey continues in the background.");
   }
-  if (context.out().is_json()) {
-    context.out().print_json_line({{"members", std::max<size_t>(members, 1)},
-                                   {"done", progress.is_done},
-                                   {"missing", progress.missing}});
+  if (target.console().is_json()) {
+    target.console().print_json_line({{"members", std::max<size_t>(members, 1)},
+                                      {"done", progress.is_done},
+                                      {"missing", progress.missing}});
   }
   return kDone;
 }

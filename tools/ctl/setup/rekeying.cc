@@ -54,7 +54,7 @@ config::Secret secret_in(const std::string& path) {
 Result<void> await_refusal(const RunningServer& server, const config::Secret& old) {
   const std::string key = config::operator_key(old).reveal();
   for (int attempt = 0; attempt < kRefusalPollsMax; ++attempt) {
-    const auto session = TRY(client::Client::connect({.servers = server.socket()}));
+    const auto session = TRY(Connections::open({.servers = server.socket()}));
     const auto shown = session->authenticate(state::kSchemeOperator, key);
     if (!shown && shown.error().failure == client::Failure::kAuthenticationFailed) return {};
     std::this_thread::sleep_for(kSetupPoll);
@@ -132,17 +132,17 @@ Result<void> Rekeying::keep() const {
 }
 
 Result<Rekeying::Progress> Rekeying::run(
-    const Context& context, const Installation& place, std::chrono::seconds patience,
+    const Target& target, const Installation& place, std::chrono::seconds patience,
     const std::function<bool(const Progress&)>& keeps_waiting) const {
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  auto server = RunningServer::open(context, place);
+  auto server = RunningServer::open(target, place);
   while (true) {
     const Progress progress = TRY(server ? advance(*server) : Progress{});
     if (progress.is_done || !keeps_waiting(progress)) return progress;
     if (std::chrono::steady_clock::now() >= deadline) return progress;
     std::this_thread::sleep_for(kSetupPoll);
     if (!server || is_final(server->znodes().client().state())) {
-      server = RunningServer::open(context, place);
+      server = RunningServer::open(target, place);
     }
   }
 }
@@ -229,7 +229,7 @@ Result<void> Rekeying::write(const std::string& path, std::string_view bytes) co
   return write_owned(path, bytes, owner_of(settings_.peer_secret_file));
 }
 
-Result<void> resume_rekey(const Context& context, const Installation& place) {
+Result<void> resume_rekey(const Target& target, const Installation& place) {
   const auto settings = TRY(settings_of(place));
   if (!Rekeying::in_progress(settings)) return {};
   const pid_t child = fork();
@@ -241,7 +241,7 @@ Result<void> resume_rekey(const Context& context, const Installation& place) {
   detach_from_terminal();
   // Errors are not reported here: the initiator names this member, and `topoctl rekey` shows them.
   while (const auto rekeying = Rekeying::in_progress(settings)) {
-    const auto progress = rekeying->run(context, place, std::chrono::hours(1),
+    const auto progress = rekeying->run(target, place, std::chrono::hours(1),
                                         [](const auto& now) { return now.step > 0; });
     if (!progress || !progress->is_done) std::this_thread::sleep_for(kRekeyRetry);
   }

@@ -53,7 +53,7 @@ class Rekeying {
   // Takes the steps as the other members allow, until all are done, the time is over, or
   // `keeps_waiting` returns false. It connects again if its session expires.
   [[nodiscard]] Result<Progress> run(
-      const Context& context, const Installation& place, std::chrono::seconds patience,
+      const Target& target, const Installation& place, std::chrono::seconds patience,
       const std::function<bool(const Progress&)>& keeps_waiting) const;
 
  private:
@@ -71,6 +71,6 @@ class Rekeying {
 
 // If a rekey is in progress on this machine, starts a process that completes it, outlives this one,
 // and waits as long as the server is down. No other thread may be running.
-[[nodiscard]] Result<void> resume_rekey(const Context& context, const Installation& place);
+[[nodiscard]] Result<void> resume_rekey(const Target& target, const Installation& place);
 
 }  // namespace topod::ctl

@@ -73,8 +73,8 @@ std::string server_here(uint32_t id) {
 }
 
 // Finds the server, and refuses a machine that has only the package's sample configuration.
-Result<Installation> member_installation(const Context& context) {
-  auto place = installation_meant(context, {});
+Result<Installation> member_installation(const Target& target) {
+  auto place = installation_meant(target, {});
   if (!place && place.error().code == ExitCode::kForbidden) place.error().what = "run this as root";
   TRY(place);
   std::error_code ignored;
@@ -101,8 +101,8 @@ std::vector<MemberReport> ask_members_once(const Servers& servers) {
 }
 
 // Takes the lock and checks the members again. Returns why this member must wait, if it must.
-std::string take_restart_lock(Context& context, const Servers& servers, uint32_t id) {
-  const auto znodes = context.znodes();
+std::string take_restart_lock(const Target& target, const Servers& servers, uint32_t id) {
+  const auto znodes = target.znodes();
   if (!znodes) return znodes.error().what;
   client::Client& client = (*znodes)->client();
   const std::string own = std::to_string(id);
@@ -121,9 +121,9 @@ std::string take_restart_lock(Context& context, const Servers& servers, uint32_t
   return why;
 }
 
-Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
+Result<void> await_safe_stop(const Target& target, uint32_t id, double wait_s) {
   using std::chrono::steady_clock;
-  const Servers servers = TRY(find_servers(context));
+  const Servers servers = TRY(find_servers(target));
   const auto began = steady_clock::now();
   double next_note_s = 0;
   OutageTimer outage;
@@ -139,16 +139,16 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
     if (!own_fault.empty()) {
       why = own_fault + ", which may be due to an election";
     } else if (why.empty()) {
-      const auto locks = locks_held_on(context, {id}, servers, reports);
+      const auto locks = locks_held_on(target, {id}, servers, reports);
       std::string held;
       if (!locks.empty()) {
         held = fmt::format("its client {} holds the lock of {}", locks.begin()->second,
                            locks.begin()->first);
       }
       const bool awaits_holder = !held.empty() && waited_s < std::min(wait_s, kLockHoldersWaitS);
-      why = awaits_holder ? held : take_restart_lock(context, servers, id);
+      why = awaits_holder ? held : take_restart_lock(target, servers, id);
       if (why.empty() && !held.empty()) {
-        context.warn(fmt::format("server {} restarts although {}", id, held));
+        target.console().warn(fmt::format("server {} restarts although {}", id, held));
       }
       if (why.empty()) return {};
     }
@@ -159,19 +159,19 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
                                  server_here(id), why));
     }
     if (waited_s >= next_note_s) {
-      context.out().note(fmt::format("Server {} waits: {}", id, why));
+      target.console().note(fmt::format("Server {} waits: {}", id, why));
       next_note_s = waited_s + 30;
     }
     std::this_thread::sleep_for(5 * kSetupPoll);
   }
 }
 
-Result<int> run_restart(Context& context, const RestartOptions& options) {
-  auto place = TRY(member_installation(context));
+Result<int> run_restart(const Target& given, const RestartOptions& options) {
+  auto place = TRY(member_installation(given));
   const config::Config settings = TRY(settings_of(place));
   const uint32_t id = settings.server_id.value();
   place.data_dir = settings.data_dir;
-  context.use_local_server(place.config_file);
+  const Target target = given.of_local_server(place.config_file);
   Service service(place);
   if (!service.is_managed()) {
     return failure(ExitCode::kUsage,
@@ -183,12 +183,12 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
     TRY(service.check_configuration());
     if (service.is_active() || service.is_running()) {
       TRY(must_keep_wal(settings));
-      TRY(await_safe_stop(context, id, options.wait_s));
+      TRY(await_safe_stop(target, id, options.wait_s));
     }
   }
   if (restarts) TRY(service.restart(std::max(options.wait_s, kRestartWaitMinS)));
   Result<void> running;
-  const Servers servers = TRY(find_servers(context));
+  const Servers servers = TRY(find_servers(target));
   const auto reports = poll_members(servers, options.wait_s, [&](const auto& latest) {
     running = service.must_run();
     return !running || why_not_caught_up(latest, id).empty();
@@ -200,10 +200,10 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
                                "restart another member",
                                server_here(id), why));
   }
-  context.out().print_done(fmt::format("{} {}", server_here(id),
-                                       restarts ? "was restarted, and has caught up"
-                                                : "already runs the installed binary"),
-                           {{"server", id}, {"changed", restarts}});
+  target.console().print_done(fmt::format("{} {}", server_here(id),
+                                          restarts ? "was restarted, and has caught up"
+                                                   : "already runs the installed binary"),
+                              {{"server", id}, {"changed", restarts}});
   return kDone;
 }
 

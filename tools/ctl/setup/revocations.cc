@@ -35,9 +35,9 @@ void copy_prefixes(const join::ClientList& global, join::ClientList& cell) {
 
 // Gives one ensemble the known revocations, the global addresses if `known` has any, and the
 // prefixes in `global`. It is not written to if it has them all.
-Result<Exchanged> exchange_revocations(Context& context, const join::ClientList& known,
+Result<Exchanged> exchange_revocations(const Target& target, const join::ClientList& known,
                                        const join::ClientList& global = {}) {
-  Znodes& znodes = *TRY(context.znodes());
+  Znodes& znodes = *TRY(target.znodes());
   Exchanged result{TRY(read_clients(znodes))};
   const int64_t before = result.list.revocation_sum();
   const std::string text_before = result.list.text();
@@ -52,9 +52,9 @@ Result<Exchanged> exchange_revocations(Context& context, const join::ClientList&
   return result;
 }
 
-Result<std::string> secure_addresses(Context& context) {
+Result<std::string> secure_addresses(const Target& target) {
   std::string servers;
-  Znodes& znodes = *TRY(context.znodes());
+  Znodes& znodes = *TRY(target.znodes());
   for (const auto& member : TRY(read_client_addresses(znodes)).members) {
     if (member.secure_client)
       servers += (servers.empty() ? "" : ",") + to_string(*member.secure_client);
@@ -63,7 +63,7 @@ Result<std::string> secure_addresses(Context& context) {
 }
 
 // A cell may have issued certificates before its adoption, or while it was cut off.
-Result<void> collect_restrictions(Context& context, join::ClientList global,
+Result<void> collect_restrictions(const Target& target, join::ClientList global,
                                   const std::vector<Result<Exchanged>>& ensembles) {
   const auto merge = [&](join::ClientList& list) {
     for (const auto& one : ensembles) {
@@ -73,7 +73,7 @@ Result<void> collect_restrictions(Context& context, join::ClientList global,
   const std::string before = global.text();
   merge(global);
   if (global.text() == before) return {};
-  return change_clients(*TRY(context.znodes()), merge);
+  return change_clients(*TRY(target.znodes()), merge);
 }
 
 }  // namespace
@@ -110,10 +110,10 @@ Result<void> revoke_client(Znodes& znodes, const Revocation& revocation) {
   });
 }
 
-Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes) {
+Result<MemberReport> report_with_ca(const Target& target, const Znodes& znodes) {
   const auto addresses = client::parse_addresses(znodes.addresses());
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  for (const MemberReport& report : ask_members(*addresses, {context.timeout_ms(), znodes.tls()})) {
+  for (const MemberReport& report : ask_members(*addresses, {target.timeout_ms(), znodes.tls()})) {
     if (!report.ca().empty()) return report;
   }
   return failure(ExitCode::kUsage,
@@ -121,22 +121,22 @@ Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes
                  "older than this topoctl, or do not answer mntr");
 }
 
-Result<SyncReport> sync_revocations(Context& context, const std::optional<Revocation>& added) {
-  auto clusters = TRY(find_clusters(context));
+Result<SyncReport> sync_revocations(const Target& target, const std::optional<Revocation>& added) {
+  auto clusters = TRY(find_clusters(target));
   // The global revocations go out first, so that a cell that does not answer delays no other.
   join::ClientList known;
   if (added) known.clients[added->name].revoked_s = added->now_s;
   Result<Exchanged> global = failure(ExitCode::kUnreachable, "no server is available");
-  if (!TRY(context.deployment())->is_cached) global = exchange_revocations(context, known);
+  if (!TRY(target.deployment())->is_cached) global = exchange_revocations(target, known);
   if (!global && global.error().code == ExitCode::kForbidden) return tl::unexpected(global.error());
   if (global) {
     known.merge_revocations(global->list);
-    known.global_servers = secure_addresses(context).value_or("");
+    known.global_servers = secure_addresses(target).value_or("");
   }
   auto results = for_each_cluster(clusters, [&](Cluster& one) -> Result<Exchanged> {
     if (one.is_unregistered) return Exchanged();
     if (&one == &clusters.front()) return global;
-    return exchange_revocations(one.context, known, global ? global->list : join::ClientList());
+    return exchange_revocations(one.target, known, global ? global->list : join::ClientList());
   });
   for (const auto& result : results) {
     if (!result) continue;
@@ -147,7 +147,7 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
   }
   known.global_servers.clear();
   if (global) {
-    const auto collected = collect_restrictions(context, global->list, results);
+    const auto collected = collect_restrictions(target, global->list, results);
     if (!collected) results.front() = tl::unexpected(collected.error());
   }
   SyncReport report;
@@ -158,20 +158,20 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
     // Another cell has known a revocation that the global ensemble lacked.
     if (result && !cluster.is_unregistered &&
         result->list.revocation_sum() != known.revocation_sum()) {
-      result = exchange_revocations(cluster.context, known);
+      result = exchange_revocations(cluster.target, known);
     }
     codes.push_back(result ? 0 : static_cast<int>(result.error().code));
     if (result && result->is_updated) report.updated.push_back(cluster.name);
     if (!result || cluster.is_unregistered) report.missed.push_back(cluster.name);
-    if (!result) context.warn(cluster.name + " was not reached: " + result.error().what);
+    if (!result) target.console().warn(cluster.name + " was not reached: " + result.error().what);
   }
   report.reached = clusters.size() - report.missed.size();
-  report.code = code_of_all(context, clusters, codes);
+  report.code = code_of_all(target.console(), clusters, codes);
   if (!added) return report;
   const auto confirm = [&](Cluster& one) {
     return std::ranges::count(report.missed, one.name) > 0
                ? std::vector<std::string>()
-               : await_enforcement(one.context, one.name);
+               : await_enforcement(one.target, one.name);
   };
   for (const auto& members : for_each_cluster(clusters, confirm)) {
     report.unconfirmed.insert(report.unconfirmed.end(), members.begin(), members.end());
@@ -179,11 +179,11 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
   return report;
 }
 
-Result<SyncReport> revoke_own_name(Context& context, Revocation revocation, bool has_cells) {
-  Znodes& znodes = *TRY(context.znodes());
+Result<SyncReport> revoke_own_name(const Target& target, Revocation revocation, bool has_cells) {
+  Znodes& znodes = *TRY(target.znodes());
   join::ClientList list = TRY(read_clients(znodes));
   revocation.now_s = std::max(revocation.now_s, list.clients[revocation.name].made_s);
-  const auto revoke = [&](Context& at,
+  const auto revoke = [&](const Target& at,
                           const std::string& ensemble) -> Result<std::vector<std::string>> {
     const Enforcement enforcement = TRY(Enforcement::prepare(at, ensemble));
     // The server may close the connection before it has sent the reply.
@@ -194,13 +194,13 @@ Result<SyncReport> revoke_own_name(Context& context, Revocation revocation, bool
   };
   SyncReport report;
   if (!has_cells) {
-    report.unconfirmed = TRY(revoke(context, ""));
+    report.unconfirmed = TRY(revoke(target, ""));
     return report;
   }
-  auto clusters = TRY(find_clusters(context));
+  auto clusters = TRY(find_clusters(target));
   const auto results =
       for_each_cluster(clusters, [&](Cluster& one) -> Result<std::vector<std::string>> {
-        if (!one.is_unregistered) return revoke(one.context, one.name);
+        if (!one.is_unregistered) return revoke(one.target, one.name);
         return failure(ExitCode::kConflict, "it is not registered");
       });
   for (size_t i = 0; i < clusters.size(); ++i) {
@@ -208,7 +208,7 @@ Result<SyncReport> revoke_own_name(Context& context, Revocation revocation, bool
       report.unconfirmed.insert(report.unconfirmed.end(), results[i]->begin(), results[i]->end());
     } else {
       report.missed.push_back(clusters[i].name);
-      context.warn(clusters[i].name + " was not reached: " + results[i].error().what);
+      target.console().warn(clusters[i].name + " was not reached: " + results[i].error().what);
     }
   }
   if (report.missed.size() == clusters.size()) return tl::unexpected(results.front().error());

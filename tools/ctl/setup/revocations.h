@@ -27,7 +27,7 @@ struct Revocation {
 [[nodiscard]] Result<void> revoke_client(Znodes& znodes, const Revocation& revocation);
 
 // The report of one of these servers, with the name of its built-in CA. Fails if they have none.
-[[nodiscard]] Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes);
+[[nodiscard]] Result<MemberReport> report_with_ca(const Target& target, const Znodes& znodes);
 
 struct SyncReport {
   int code = 0;  // as `code_of_all`
@@ -39,11 +39,11 @@ struct SyncReport {
 // Warns of each ensemble that it misses. `context` must connect to the global ensemble of a
 // deployment. `added` is spread too, and covers every certificate that any ensemble has issued;
 // the function then waits until the members enforce it.
-[[nodiscard]] Result<SyncReport> sync_revocations(Context& context,
+[[nodiscard]] Result<SyncReport> sync_revocations(const Target& target,
                                                   const std::optional<Revocation>& added = {});
 // Revokes the certificate with which `context` connects. Each ensemble then refuses this topoctl,
 // so all are written to at once, and that refusal is the confirmation.
-[[nodiscard]] Result<SyncReport> revoke_own_name(Context& context, Revocation revocation,
+[[nodiscard]] Result<SyncReport> revoke_own_name(const Target& target, Revocation revocation,
                                                  bool has_cells);
 
 }  // namespace topod::ctl

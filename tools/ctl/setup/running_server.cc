@@ -15,9 +15,9 @@
 namespace topod::ctl {
 
 namespace {
-client::Options by_socket(const Context& context, const config::Config& settings) {
+client::Options by_socket(const Target& target, const config::Config& settings) {
   return {.servers = socket_of(settings),
-          .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+          .call_timeout_ms = static_cast<int32_t>(target.timeout_ms()),
           .tls = tls_of(settings)};
 }
 
@@ -36,9 +36,9 @@ Result<Installation> accessible_installation(const Where& where) {
 }
 }  // namespace
 
-Result<Installation> installation_meant(const Context& context, const Where& where) {
-  const GlobalOptions& options = context.options();
-  if (!options.servers.empty() || !options.sphere.empty()) {
+Result<Installation> installation_meant(const Target& target, const Where& where) {
+  const GlobalOptions& options = target.options();
+  if (!options.servers.empty() || !options.context.empty()) {
     return failure(ExitCode::kUsage,
                    "this command needs the secrets of a member, and acts on the local server: run "
                    "it on a member, without --servers and --context");
@@ -95,24 +95,23 @@ RunningServer::RunningServer(config::Config settings, std::unique_ptr<client::Cl
       znodes_(std::make_unique<Znodes>(socket_of(settings_), tls_of(settings_), false,
                                        std::move(client))) {}
 
-Result<RunningServer> RunningServer::open(const Context& context, const Installation& place) {
+Result<RunningServer> RunningServer::open(const Target& target, const Installation& place) {
   auto settings = TRY(settings_of(place));
-  const client::Options options = by_socket(context, settings);
+  const client::Options options = by_socket(target, settings);
   if (access(options.servers.c_str(), F_OK) != 0) {
     return failure(ExitCode::kUnreachable, "the server of " + place.config_file +
                                                " is not running: there is no " + options.servers);
   }
-  auto client = client::Client::connect(options);
-  if (!client) return tl::unexpected(no_session(client.error(), options));
-  return RunningServer(std::move(settings), std::move(*client));
+  auto client = TRY(Connections::open(options, no_session));
+  return RunningServer(std::move(settings), std::move(client));
 }
 
-Result<RunningServer> RunningServer::await(const Context& context, const Installation& place,
+Result<RunningServer> RunningServer::await(const Target& target, const Installation& place,
                                            Service& service, std::chrono::seconds patience) {
   TRY(settings_of(place));
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (true) {
-    if (auto server = open(context, place); server || std::chrono::steady_clock::now() > deadline) {
+    if (auto server = open(target, place); server || std::chrono::steady_clock::now() > deadline) {
       return server;
     }
     TRY(service.must_run());

@@ -10,8 +10,8 @@
 
 #include "server/config/config.h"
 #include "server/state/configuration.h"
-#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/super_znode.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/setup/installation.h"
 #include "tools/ctl/setup/service.h"
 
@@ -21,7 +21,7 @@ namespace topod::ctl {
 inline constexpr auto kSetupPoll = std::chrono::milliseconds(100);
 
 // The installation that the command line means: by `where`, by --topod-config, or the usual one.
-[[nodiscard]] Result<Installation> installation_meant(const Context& context, const Where& where);
+[[nodiscard]] Result<Installation> installation_meant(const Target& target, const Where& where);
 [[nodiscard]] Result<config::Config> settings_of(const Installation& place);
 
 // Whether the client port trusts the CA in authority.pem, and no other.
@@ -38,12 +38,10 @@ inline constexpr auto kSetupPoll = std::chrono::milliseconds(100);
 class RunningServer {
  public:
   // Fails unless it serves within the time for an answer.
-  [[nodiscard]] static Result<RunningServer> open(const Context& context,
-                                                  const Installation& place);
+  [[nodiscard]] static Result<RunningServer> open(const Target& target, const Installation& place);
   // Of one that has just been started: waits until it serves, and so has all data.
-  [[nodiscard]] static Result<RunningServer> await(const Context& context,
-                                                   const Installation& place, Service& service,
-                                                   std::chrono::seconds patience);
+  [[nodiscard]] static Result<RunningServer> await(const Target& target, const Installation& place,
+                                                   Service& service, std::chrono::seconds patience);
 
   [[nodiscard]] const config::Config& settings() const { return settings_; }
   [[nodiscard]] const std::string& socket() const { return znodes_->addresses(); }

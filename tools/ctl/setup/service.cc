@@ -19,7 +19,7 @@
 #include "proto/base/local_socket.h"
 #include "storage/file.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 
 namespace topod::ctl {
 

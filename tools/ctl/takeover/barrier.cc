@@ -72,10 +72,10 @@ std::string host_in(const std::string& line, ServerId server) {
 }  // namespace
 
 Result<client::Options> zookeeper_login(const Machine& machine, const config::Config& settings) {
-  const GlobalOptions& given = machine.context().options();
-  Connections& connections = machine.context().connections();
+  const GlobalOptions& given = machine.target().options();
+  Connections& connections = machine.target().connections();
   client::Options options;
-  options.call_timeout_ms = static_cast<int32_t>(machine.context().timeout_ms());
+  options.call_timeout_ms = static_cast<int32_t>(machine.target().timeout_ms());
   const client::TlsFiles& files = given.tls.ca.empty() ? machine.plan().tls : given.tls;
   const bool needs_certificate =
       config::required_schemes(settings) == std::vector<std::string>{"x509"};
@@ -102,7 +102,7 @@ Barrier::Barrier(std::unique_ptr<client::Client> client, const config::Config& s
       hosts_(hosts_line(settings.members)) {}
 
 Result<Barrier> Barrier::connect(const client::Options& login, const config::Config& settings) {
-  Barrier barrier(TRY(client::Client::connect(login)), settings);
+  Barrier barrier(TRY(Connections::open(login)), settings);
   TRY(barrier.check_voters());
   if (!is_observer(settings)) TRY(barrier.choose_parent());
   return barrier;

@@ -65,10 +65,11 @@ void declare_takeover_back(CLI::App& app, TakeoverOptions& options) {
   declare_takeover(app, options);
 }
 
-Result<Machine> prepared_machine(Context& context, const Where& where, bool interrupts = false) {
-  Installation place = TRY(installation_meant(context, where));
+Result<Machine> prepared_machine(const Target& target, const Where& where,
+                                 bool interrupts = false) {
+  Installation place = TRY(installation_meant(target, where));
   TRY(place.must_be_changeable());
-  Machine machine(context, std::move(place));
+  Machine machine(target, std::move(place));
   TRY(machine.load_plan());
   takeover::outlive_terminal();
   TRY(machine.lock(interrupts));
@@ -84,53 +85,53 @@ Result<T> logged(const Machine& machine, Result<T> result) {
   return result;
 }
 
-void print_preparation(Context& context, const Machine& machine,
+void print_preparation(Console& console, const Machine& machine,
                        const takeover::Preparation& found) {
   const config::Config& settings = found.settings;
   const takeover::Plan& plan = machine.plan();
-  say(context, fmt::format("Server {} is prepared: {}, {} and {} of data in {}.",
+  say(console, fmt::format("Server {} is prepared: {}, {} and {} of data in {}.",
                            settings.server_id.value(), count_text(found.data.znodes, "znode"),
                            count_text(found.data.sessions, "session"),
                            size_text(found.data.data_bytes), plan.data_dir));
-  say(context, "ZooKeeper will be stopped with: " +
+  say(console, "ZooKeeper will be stopped with: " +
                    (plan.stop_command.empty() ? "systemctl stop " + plan.unit : plan.stop_command));
-  say(context,
+  say(console,
       fmt::format(
           "Writes will pause for about {}. Sessions with a shorter timeout, which may expire: {}.",
           takeover::seconds_text(std::chrono::milliseconds(found.pause_ms)),
           found.sessions_at_risk));
-  if (!found.notes.empty()) say(context, "What changes:");
-  for (const std::string& note : found.notes) say(context, "  - " + note);
-  say(context, "topod's settings are in " + machine.prepared_place().config_file + ".");
+  if (!found.notes.empty()) say(console, "What changes:");
+  for (const std::string& note : found.notes) say(console, "  - " + note);
+  say(console, "topod's settings are in " + machine.prepared_place().config_file + ".");
   if (found.has_new_secret && settings.members.size() > 1) {
-    say(context,
+    say(console,
         fmt::format("All machines need the same peer secret. If this is the first, copy {} "
                     "to the others, and run there: topoctl takeover prepare --secret-file COPY",
                     machine.place().secret_file()));
   }
-  say(context, fmt::format("To switch, run this{}: {}",
+  say(console, fmt::format("To switch, run this{}: {}",
                            settings.members.size() > 1 ? " on every machine, in parallel" : "",
                            machine.command("start")));
 }
 
-Result<int> run_takeover_prepare(Context& context, const TakeoverOptions& options) {
-  if (context.options().topod_config.empty()) TRY(prepare_installation(options.server.where));
-  Installation place = TRY(installation_meant(context, options.server.where));
+Result<int> run_takeover_prepare(const Target& target, const TakeoverOptions& options) {
+  if (target.options().topod_config.empty()) TRY(prepare_installation(options.server.where));
+  Installation place = TRY(installation_meant(target, options.server.where));
   TRY(place.must_be_changeable());
-  Machine machine(context, std::move(place));
+  Machine machine(target, std::move(place));
   TRY(machine.lock());
   const takeover::Preparation found = TRY(takeover::prepare(machine, options.prepare));
-  print_preparation(context, machine, found);
-  return done_with(context, {{"server", found.settings.server_id.value()},
-                             {"znodes", found.data.znodes},
-                             {"sessions", found.data.sessions},
-                             {"pauseMs", found.pause_ms},
-                             {"sessionsAtRisk", found.sessions_at_risk},
-                             {"changes", found.notes}});
+  print_preparation(target.console(), machine, found);
+  return done_with(target.console(), {{"server", found.settings.server_id.value()},
+                                      {"znodes", found.data.znodes},
+                                      {"sessions", found.data.sessions},
+                                      {"pauseMs", found.pause_ms},
+                                      {"sessionsAtRisk", found.sessions_at_risk},
+                                      {"changes", found.notes}});
 }
 
-Result<int> run_takeover_start(Context& context, const TakeoverOptions& options) {
-  const Machine machine = TRY(prepared_machine(context, options.server.where));
+Result<int> run_takeover_start(const Target& target, const TakeoverOptions& options) {
+  const Machine machine = TRY(prepared_machine(target, options.server.where));
   const auto patience = std::chrono::duration_cast<takeover::Clock::duration>(
       std::chrono::duration<double>(options.wait_s));
   const auto switched = TRY(logged(machine, takeover::switch_to_topod(machine, patience)));
@@ -139,22 +140,24 @@ Result<int> run_takeover_start(Context& context, const TakeoverOptions& options)
                                             id, takeover::seconds_text(*switched.pause))
                               : fmt::format("topod serves as server {}.", id));
   const Service service(machine.place());
-  schedule_backups(context, service, options.server);
+  schedule_backups(target.console(), service, options.server);
   // systemctl does not make the links of enabled units durable.
   if (service.has_systemd()) takeover::sync_file_system("/etc/systemd/system");
-  tell_if_unmanaged(context, machine.place(), service);
-  context.out().note(fmt::format("To return, run `{}` on every machine. To stay, run `{}` on one.",
-                                 machine.command("back"), machine.command("finish")));
+  tell_if_unmanaged(target.console(), machine.place(), service);
+  target.console().note(
+      fmt::format("To return, run `{}` on every machine. To stay, run `{}` on one.",
+                  machine.command("back"), machine.command("finish")));
   Json json = {{"server", id}, {"changed", switched.pause.has_value()}};
   if (switched.pause) {
     json["pauseMs"] =
         std::chrono::duration_cast<std::chrono::milliseconds>(*switched.pause).count();
   }
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
-Result<int> return_to_zookeeper(Context& context, const TakeoverOptions& options, bool may_export) {
-  const Machine machine = TRY(prepared_machine(context, options.server.where, !may_export));
+Result<int> return_to_zookeeper(const Target& target, const TakeoverOptions& options,
+                                bool may_export) {
+  const Machine machine = TRY(prepared_machine(target, options.server.where, !may_export));
   takeover::ZookeeperService zookeeper(machine);
   const auto returned =
       TRY(logged(machine, hand_back(machine, zookeeper,
@@ -164,34 +167,36 @@ Result<int> return_to_zookeeper(Context& context, const TakeoverOptions& options
                    : fmt::format("ZooKeeper runs, and serves once a quorum has returned. "
                                  "Run the same command on {}.",
                                  takeover::servers_text(returned.awaited)));
-  if (!returned.kept.empty()) context.out().note("topod's data are kept in " + returned.kept + ".");
+  if (!returned.kept.empty())
+    target.console().note("topod's data are kept in " + returned.kept + ".");
   Json json = {{"serves", returned.serves}};
   if (returned.exported) json["zxid"] = hex_number(returned.exported->value());
-  return done_with(context, json);
+  return done_with(target.console(), json);
 }
 
-Result<int> run_takeover_abort(Context& context, const TakeoverOptions& options) {
-  return return_to_zookeeper(context, options, false);
+Result<int> run_takeover_abort(const Target& target, const TakeoverOptions& options) {
+  return return_to_zookeeper(target, options, false);
 }
 
-Result<int> run_takeover_back(Context& context, const TakeoverOptions& options) {
-  return return_to_zookeeper(context, options, true);
+Result<int> run_takeover_back(const Target& target, const TakeoverOptions& options) {
+  return return_to_zookeeper(target, options, true);
 }
 
-Result<int> run_takeover_finish(Context& context, const TakeoverOptions& options) {
-  const Installation place = TRY(installation_meant(context, options.server.where));
-  if (Machine machine(context, place); !place.has_server() && machine.load_plan()) {
+Result<int> run_takeover_finish(const Target& target, const TakeoverOptions& options) {
+  const Installation place = TRY(installation_meant(target, options.server.where));
+  if (Machine machine(target, place); !place.has_server() && machine.load_plan()) {
     return failure(ExitCode::kNotFound, "topod has not taken over on this machine. Run " +
                                             machine.command("start") + " first");
   }
-  const auto server = TRY(RunningServer::open(context, place));
+  const auto server = TRY(RunningServer::open(target, place));
   const auto removed = server.znodes().remove(std::string(state::kTakeoverPath), kAnyVersion);
   if (!removed && removed.error().code != ExitCode::kNotFound)
     return tl::unexpected(removed.error());
-  say(context, removed ? "The takeover is finished. New sessions get random passwords, and would "
-                         "expire in a return to ZooKeeper."
-                       : "No takeover is unfinished, and nothing was changed.");
-  return done_with(context, {{"changed", removed.has_value()}});
+  say(target.console(),
+      removed ? "The takeover is finished. New sessions get random passwords, and would "
+                "expire in a return to ZooKeeper."
+              : "No takeover is unfinished, and nothing was changed.");
+  return done_with(target.console(), {{"changed", removed.has_value()}});
 }
 
 }  // namespace

@@ -129,7 +129,8 @@ class HandBack {
     if (!phase) {
       directory_.reset();
       if (was_running) machine_.tell("Starting topod again.");
-      if (was_running && !topod_.launch()) machine_.context().warn("topod could not be restarted");
+      if (was_running && !topod_.launch())
+        machine_.target().console().warn("topod could not be restarted");
       return tl::unexpected(phase.error());
     }
     TRY(machine_.set_phase(*phase));
@@ -231,10 +232,10 @@ class HandBack {
     const std::string losses = fmt::to_string(fmt::join(summary.losses, "; "));
     // What changes between the check and the stop must not leave the machine without a server.
     if (has_consent_ && losses != accepted_losses_ && !losses.empty())
-      machine_.context().warn(losses);
+      machine_.target().console().warn(losses);
     if (std::exchange(has_consent_, true)) return {};
     accepted_losses_ = losses;
-    if (options_.accepts_losses && !losses.empty()) machine_.context().warn(losses);
+    if (options_.accepts_losses && !losses.empty()) machine_.target().console().warn(losses);
     return accept_cost(losses.empty() ? "" : "after the return to ZooKeeper, " + losses,
                        options_.accepts_losses);
   }

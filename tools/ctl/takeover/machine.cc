@@ -83,8 +83,8 @@ Result<void> Machine::lock(bool interrupts) {
     }
     if (taken.error().code != EWOULDBLOCK) return tl::unexpected(taken.error());
     if (std::exchange(has_told, true)) continue;
-    context_.out().note("Waiting for another takeover command. Its progress is in " + log_file() +
-                        ".");
+    target_.console().note("Waiting for another takeover command. Its progress is in " +
+                           log_file() + ".");
     if (interrupts) signal_lock_holder(path, "topoctl", SIGUSR1);
   }
 }
@@ -152,8 +152,8 @@ void Machine::log(const std::string& line) const {
 
 void Machine::tell(const std::string& line) const {
   log(line);
-  if (!context_.out().is_json()) context_.out().print_line(line);
-  context_.out().flush();
+  if (!target_.console().is_json()) target_.console().print_line(line);
+  target_.console().flush();
 }
 
 std::string Machine::command(const std::string& verb) const {

@@ -19,7 +19,7 @@
 #include "server/config/config.h"
 #include "storage/file.h"
 #include "tools/client/tls.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/setup/installation.h"
 #include "tools/zookeeper/directories.h"
 
@@ -56,9 +56,9 @@ enum class Phase : uint8_t {
 
 class Machine {
  public:
-  Machine(Context& context, Installation place) : context_(context), place_(std::move(place)) {}
+  Machine(const Target& target, Installation place) : target_(target), place_(std::move(place)) {}
 
-  [[nodiscard]] Context& context() const { return context_; }
+  [[nodiscard]] const Target& target() const { return target_; }
   [[nodiscard]] const Installation& place() const { return place_; }
   [[nodiscard]] const Plan& plan() const { return plan_; }
   // The installation with the configuration that `prepare` has written.
@@ -95,7 +95,7 @@ class Machine {
   [[nodiscard]] std::string command(const std::string& verb) const;
 
  private:
-  Context& context_;
+  const Target& target_;
   Installation place_;
   Plan plan_;
   std::unique_ptr<storage::FileLock> lock_;

@@ -124,7 +124,7 @@ class Preparer {
     Settings jvm = process_.properties;
     plan_.has_ttl_option = equal_ignoring_case(jvm["zookeeper.extendedTypesEnabled"], "true");
     plan_.max_buffer = parse_number(jvm["jute.maxbuffer"]).value_or(limits::kMaxFrameBytes);
-    const GlobalOptions& given = machine_.context().options();
+    const GlobalOptions& given = machine_.target().options();
     plan_.auth_file = whole_path(given.auth_file);
     plan_.tls = {whole_path(given.tls.ca), whole_path(given.tls.certificate),
                  whole_path(given.tls.key)};
@@ -314,8 +314,9 @@ class Preparer {
   void warn_of_absent_voters() const {
     const OtherVoters others(found_.settings);
     if (others.without_zookeeper().empty() || others.run_topod()) return;
-    machine_.context().warn("the switch needs all voters, but ZooKeeper cannot be reached on " +
-                            servers_text(others.without_zookeeper()));
+    machine_.target().console().warn(
+        "the switch needs all voters, but ZooKeeper cannot be reached on " +
+        servers_text(others.without_zookeeper()));
   }
 
   Result<void> must_have_memory(const zookeeper::Source& source) const {

@@ -89,7 +89,7 @@ class Switch {
       if (!now.contains(key) || now.at(key) != value) keys.push_back(key);
     }
     if (keys.empty()) return;
-    machine_.context().warn(
+    machine_.target().console().warn(
         fmt::format("topod starts without these settings of its last run: {}. To keep them, copy "
                     "them from {} into its new configuration, and run topoctl member restart",
                     fmt::join(keys, ", "), machine_.returned_config()));

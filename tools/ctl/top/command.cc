@@ -138,22 +138,22 @@ class Ensemble {
   std::map<std::string, Sample> samples_;  // by address
 };
 
-Result<std::vector<Ensemble>> ensembles_of(Context& context, const TopOptions& options,
+Result<std::vector<Ensemble>> ensembles_of(const Target& target, const TopOptions& options,
                                            int64_t timeout_ms) {
   std::vector<Ensemble> all;
-  const auto add = [&](const std::string& name, Context& of_cluster) -> Result<void> {
+  const auto add = [&](const std::string& name, const Target& of_cluster) -> Result<void> {
     auto servers = TRY(find_servers(of_cluster));
     all.emplace_back(name, std::move(servers.addresses), servers.tls, options, timeout_ms);
     return {};
   };
   if (!options.cells) {
-    TRY(add(context.options().cell, context));
+    TRY(add(target.cell(), target));
     return all;
   }
-  auto clusters = TRY(find_clusters(context));
+  auto clusters = TRY(find_clusters(target));
   for (Cluster& cluster : clusters) {
-    const auto added = add(cluster.name, cluster.context);
-    if (!added) context.warn("cell " + cluster.name + ": " + added.error().what);
+    const auto added = add(cluster.name, cluster.target);
+    if (!added) target.console().warn("cell " + cluster.name + ": " + added.error().what);
   }
   return all;
 }
@@ -189,7 +189,7 @@ Result<int> code_of(const View& view, const TopOptions& options) {
   return failure(ExitCode::kUnreachable, "no server responds: topoctl status shows why");
 }
 
-Result<int> show_past(Context& context, Output& out, const TopOptions& options, View view) {
+Result<int> show_past(const Target& target, Output& out, const TopOptions& options, View view) {
   view.is_past = true;
   if (!options.records.empty()) {
     auto records = TRY(doctor::load_records(options.records));
@@ -201,7 +201,7 @@ Result<int> show_past(Context& context, Output& out, const TopOptions& options, 
     view.servers = servers_at("", records, at_ms);
   } else {
     const int64_t at_ms = TRY(parse_moment(options.at, wall_ms()));
-    auto ensembles = TRY(ensembles_of(context, options, context.timeout_ms()));
+    auto ensembles = TRY(ensembles_of(target, options, target.timeout_ms()));
     view.servers = servers_of(ensembles, [at_ms](const Ensemble& one) {
       return servers_at(one.cell(), one.records(one.members(), at_ms - kMinuteMs), at_ms);
     });
@@ -211,18 +211,18 @@ Result<int> show_past(Context& context, Output& out, const TopOptions& options, 
   return kDone;
 }
 
-Result<int> show_connections(Context& context, Output& out, const TopOptions& options) {
+Result<int> show_connections(const Target& target, Output& out, const TopOptions& options) {
   const std::string address = options.who.substr(0, options.who.find(' '));
   Table table({"SERVER", "CLIENT", "SESSION", "AGE", "RECEIVED", "SENT", "QUEUED", "LAST"});
   table.right(3).right(4).right(5).right(6);
   Json json = Json::array();
   Result<int> ended = failure(ExitCode::kNotFound, "there is no such server");
-  const auto ensembles = TRY(ensembles_of(context, options, context.timeout_ms()));
+  const auto ensembles = TRY(ensembles_of(target, options, target.timeout_ms()));
   for (const Ensemble& ensemble : ensembles) {
     for (const MemberReport& report : ensemble.members()) {
       auto connections = ensemble.connections(report);
       if (!connections) {
-        context.warn(report.address + ": " + connections.error().what);
+        target.console().warn(report.address + ": " + connections.error().what);
         if (ended != kDone) ended = static_cast<int>(connections.error().code);
         continue;
       }
@@ -252,9 +252,10 @@ Result<int> show_connections(Context& context, Output& out, const TopOptions& op
   return kDone;
 }
 
-Result<int> show_on_screen(Context& context, Output& out, const TopOptions& options, View view) {
+Result<int> show_on_screen(const Target& target, Output& out, const TopOptions& options,
+                           View view) {
   // A member that is silent must not hold up the others for long.
-  auto ensembles = TRY(ensembles_of(context, options, std::min(context.timeout_ms(), kRoundMs)));
+  auto ensembles = TRY(ensembles_of(target, options, std::min(target.timeout_ms(), kRoundMs)));
   const Terminal terminal;
   while (true) {
     view.servers = servers_of(ensembles, [](Ensemble& one) { return one.now(); });
@@ -275,9 +276,9 @@ Result<int> show_on_screen(Context& context, Output& out, const TopOptions& opti
   }
 }
 
-Result<int> show_rounds(Context& context, Output& out, const TopOptions& options, View view) {
+Result<int> show_rounds(const Target& target, Output& out, const TopOptions& options, View view) {
   const int64_t rounds = options.rounds.value_or(Terminal::is_there() && out.is_json() ? 0 : 1);
-  auto ensembles = TRY(ensembles_of(context, options, context.timeout_ms()));
+  auto ensembles = TRY(ensembles_of(target, options, target.timeout_ms()));
   const auto ask = [&] {
     view.servers = servers_of(ensembles, [](Ensemble& one) { return one.now(); });
   };
@@ -289,7 +290,7 @@ Result<int> show_rounds(Context& context, Output& out, const TopOptions& options
   if (std::ranges::any_of(view.servers, &Server::is_estimated)) step();
   TRY(code_of(view, options));
   if (out.format() != Format::kTable) {
-    for (const std::string& note : omissions(view)) context.warn(note);
+    for (const std::string& note : omissions(view)) target.console().warn(note);
   }
   for (int64_t round = 1;; ++round, step()) {
     print(out, view);
@@ -298,19 +299,17 @@ Result<int> show_rounds(Context& context, Output& out, const TopOptions& options
   }
 }
 
-Result<int> run_top(Context& context, const TopOptions& options) {
-  context.connections().allow_read_only();
+Result<int> run_top(const Target& target, const TopOptions& options) {
   Output json(Format::kJson, false);
-  Output& out = options.json ? json : context.out();
+  Output& out = options.json ? json : target.console();
   const View view{.servers = {},
                   .sorted_by = *measure_named(options.sort),
                   .is_by_cells = options.cells,
                   .width = Terminal::columns()};
-  if (!options.who.empty()) return show_connections(context, out, options);
-  if (!options.at.empty() || !options.records.empty())
-    return show_past(context, out, options, view);
+  if (!options.who.empty()) return show_connections(target, out, options);
+  if (!options.at.empty() || !options.records.empty()) return show_past(target, out, options, view);
   const bool is_watched = Terminal::is_there() && out.format() == Format::kTable && !options.rounds;
-  return (is_watched ? show_on_screen : show_rounds)(context, out, options, view);
+  return (is_watched ? show_on_screen : show_rounds)(target, out, options, view);
 }
 
 }  // namespace
@@ -329,6 +328,6 @@ topod::ctl::Command topod::ctl::top_command() {
       "topoctl top --at 03:00 --sort watches\n"
       "topoctl top 10.0.3.7\n"
       "topoctl top -o json | jq -r '.clients[0].who'",
-      with_options(top::declare_top, top::run_top),
+      reading(top::declare_top, top::run_top),
       kOnServers};
 }

@@ -15,12 +15,12 @@ namespace {
 using MemberVisitor = std::function<Result<void>(const MemberReport&, const Asking&)>;
 
 // Returns the exit code, which is that of the last member that had to be skipped.
-Result<int> visit_members(Context& context, const MemberVisitor& visit) {
-  const auto servers = TRY(find_servers(context));
+Result<int> visit_members(const Target& target, const MemberVisitor& visit) {
+  const auto servers = TRY(find_servers(target));
   int code = kDone;
   for (const MemberReport& member : ask_members(servers.addresses, servers.asking)) {
     if (const auto done = visit(member, servers.asking); !done) {
-      context.warn(name_of(member) + " was skipped: " + done.error().what);
+      target.console().warn(name_of(member) + " was skipped: " + done.error().what);
       code = static_cast<int>(done.error().code);
     }
   }
@@ -95,7 +95,7 @@ void add_lease(const std::string& id, const ListedLease& lease, Table& table, Js
                   {"idleMs", lease.idle_ms ? Json(*lease.idle_ms) : Json()}});
 }
 
-Result<int> run_sessions(Context& context, const SessionsOptions& options) {
+Result<int> run_sessions(const Target& target, const SessionsOptions& options) {
   Table table({"SESSION", "CLIENT", "SERVER", "CONNECTED", "TIMEOUT ms", "REQUESTS", "LAST"});
   table.right(3).right(4).right(5);
   Json json = Json::array();
@@ -125,17 +125,17 @@ Result<int> run_sessions(Context& context, const SessionsOptions& options) {
     }
     return {};
   };
-  const int code = TRY(visit_members(context, add));
+  const int code = TRY(visit_members(target, add));
   for (const auto& [id, lease] : leases) {
     std::string_view peer = lease.client;
     if (options.address.empty() || take_host(peer) == options.address) {
       add_lease(id, lease, table, json);
     }
   }
-  context.out().print(table, json);
+  target.console().print(table, json);
   if (table.empty() && code == kDone) {
-    context.out().note("no session is connected" +
-                       (options.address.empty() ? "" : " from " + options.address));
+    target.console().note("no session is connected" +
+                          (options.address.empty() ? "" : " from " + options.address));
   }
   return code;
 }
@@ -180,8 +180,8 @@ void for_each_watch(const std::string& listing, const std::string& subtree, Visi
   }
 }
 
-Result<int> run_watches(Context& context, const WatchesOptions& options) {
-  TRY(context.route());
+Result<int> run_watches(const Target& target, const WatchesOptions& options) {
+  TRY(target.check_route());
   std::vector<ListedWatch> watches;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
     const std::string wchc = TRY(ask_listing(member, "wchc", asking));
@@ -196,7 +196,7 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
     });
     if (!options.session.empty()) return {};
     if (!member.has(status::ETCD_LISTINGS)) {
-      context.out().note(name_of(member) + " cannot list etcd watches: that needs topod 0.3.0");
+      target.console().note(name_of(member) + " cannot list etcd watches: that needs topod 0.3.0");
       return {};
     }
     const std::string wche = TRY(ask_listing(member, "wche", asking));
@@ -205,22 +205,22 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
     });
     return {};
   };
-  const int code = TRY(visit_members(context, add));
+  const int code = TRY(visit_members(target, add));
   // A watch that changes during the listing may be listed twice.
   std::ranges::sort(watches);
   watches.erase(std::unique(watches.begin(), watches.end()), watches.end());
   Table table({"PATH", "SESSION", "CLIENT", "SERVER"});
   Json json = Json::array();
   for (const auto& [path, session, peer, server] : watches) {
-    if (context.out().is_json()) {
+    if (target.console().is_json()) {
       json.push_back({{"path", path}, {"session", session}, {"client", peer}, {"server", server}});
     } else {
       table.add({path, session, peer, server});
     }
   }
-  context.out().print(table, json);
+  target.console().print(table, json);
   if (watches.empty() && code == kDone)
-    context.out().note("there are no watches in " + options.path);
+    target.console().note("there are no watches in " + options.path);
   return code;
 }
 

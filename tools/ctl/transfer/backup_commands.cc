@@ -74,66 +74,67 @@ std::string manifest_text(const Manifest& manifest) {
 
 // The servers that the command line, the environment or the configuration file name; empty if the
 // server of this machine is meant.
-Result<std::string> remote_servers(Context& context) {
-  std::string addresses = TRY(context.addresses());
-  const GlobalOptions& given = context.options();
-  const bool is_usual = addresses == kDefaultServers || context.local_server() != nullptr;
+Result<std::string> remote_servers(const Target& target) {
+  std::string addresses = TRY(target.addresses());
+  const GlobalOptions& given = target.options();
+  const bool is_usual = addresses == kDefaultServers || target.local_server() != nullptr;
   if (is_usual && given.servers.empty() && given.tls.ca.empty() && given.cell.empty())
     addresses.clear();
   return addresses;
 }
 
-Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
+Result<Manifest> take_backup(const Target& target, const BackupOptions& options) {
   // With --data-dir, the released versions wrote a directory.
-  const BackupTarget target{without_slash(options.backup),
-                            options.backup.ends_with(kBackupFileSuffix) ||
-                                (options.data_dir.empty() && !options.backup.ends_with('/'))};
-  if (!context.options().cell.empty() && !(options.past.from.empty() && options.data_dir.empty())) {
+  const BackupTarget destination{without_slash(options.backup),
+                                 options.backup.ends_with(kBackupFileSuffix) ||
+                                     (options.data_dir.empty() && !options.backup.ends_with('/'))};
+  if (!target.cell().empty() && !(options.past.from.empty() && options.data_dir.empty())) {
     return failure(ExitCode::kUsage, "--from and --data-dir read local files: remove --cell");
   }
   if (options.past.is_set()) {
     PastOptions wanted = options.past;
     wanted.data_dir = options.data_dir;
-    const auto past = TRY(load_past(context, wanted));
-    return write_backup(past.tree, past.time_ms, target);
+    const auto past = TRY(load_past(target, wanted));
+    return write_backup(past.tree, past.time_ms, destination);
   }
   std::string data_dir = options.data_dir;
   if (data_dir.empty()) {
-    const std::string servers = TRY(remote_servers(context));
+    const std::string servers = TRY(remote_servers(target));
     if (!servers.empty()) {
-      if (!target.is_file || options.discard_damaged || !options.log_dir.empty()) {
+      if (!destination.is_file || options.discard_damaged || !options.log_dir.empty()) {
         return failure(ExitCode::kUsage,
                        "a backup over the network is one file, and takes neither --data-log-dir "
                        "nor --discard-damaged. To read a data directory, give --data-dir");
       }
-      return download_backup(context, servers, target.path);
+      return download_backup(target, servers, destination.path);
     }
-    data_dir = TRY(local_data_dir(context));
+    data_dir = TRY(local_data_dir(target));
   }
   const auto made = make_backup(
-      {data_dir, options.log_dir, options.discard_damaged, options.require_quorum}, target);
+      {data_dir, options.log_dir, options.discard_damaged, options.require_quorum}, destination);
   // Scheduled backups require a quorum, and nobody reads their output.
   if (!made && options.require_quorum) {
     const auto noted = storage::note_failed_backup(data_dir, made.error().what);
     if (!noted)
-      context.warn("the failure cannot be recorded for monitoring: " + noted.error().what);
+      target.console().warn("the failure cannot be recorded for monitoring: " + noted.error().what);
   }
   const LocalBackup backup = TRY(made);
   if (backup.may_be_stale) {
-    context.warn("the server of " + data_dir +
-                 " is stopped or has no quorum, so this backup may lack writes made after " +
-                 backup.manifest.time +
-                 ". Prefer a member with a quorum, or else the backup with the highest zxid");
+    target.console().warn(
+        "the server of " + data_dir +
+        " is stopped or has no quorum, so this backup may lack writes made after " +
+        backup.manifest.time +
+        ". Prefer a member with a quorum, or else the backup with the highest zxid");
   }
   if (backup.missing_room_bytes > 0) {
-    context.warn(
+    target.console().warn(
         "the backup is complete, but it includes the database's free pages, which may "
         "hold deleted values. Dropping them needs another " +
-        size_text(backup.missing_room_bytes) + " on the disk of " + target.path +
+        size_text(backup.missing_room_bytes) + " on the disk of " + destination.path +
         ". Repeat the backup with more free space, or back up to a " + kBackupFileSuffix + " file");
   }
   if (!backup.recording_error.empty()) {
-    context.warn(
+    target.console().warn(
         "the backup is complete, but its time cannot be recorded: " + backup.recording_error +
         ". Monitoring counts only the backups of a user who can write the data directory");
   }
@@ -141,28 +142,28 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
 }
 
 // The servers that can send the backup for a pipe, which then needs no temporary copy; else empty.
-Result<std::string> servers_for_pipe(Context& context, const BackupOptions& options) {
+Result<std::string> servers_for_pipe(const Target& target, const BackupOptions& options) {
   if (options.past.is_set() || !options.data_dir.empty() || !options.log_dir.empty() ||
       options.discard_damaged) {
     return "";
   }
-  std::string servers = TRY(remote_servers(context));
-  const LocalServer* local = context.local_server();
+  std::string servers = TRY(remote_servers(target));
+  const LocalServer* local = target.local_server();
   if (!servers.empty() || local == nullptr) return servers;
   const client::Address socket{local->address};
   const bool serves = socket.is_local() && !storage::lacks_quorum(local->settings->data_dir) &&
-                      !cluster_id_at({socket, nullptr, context.timeout_ms()}).empty();
+                      !cluster_id_at({socket, nullptr, target.timeout_ms()}).empty();
   return serves ? local->address : "";
 }
 
 // Makes the backup in a temporary directory, which is removed before the pipe can block.
-Result<Zxid> copy_backup(Context& context, BackupOptions options, const ByteSink& sink) {
+Result<Zxid> copy_backup(const Target& target, BackupOptions options, const ByteSink& sink) {
   std::string directory = temporary_directory() + "/topoctl-XXXXXX";
   if (::mkdtemp(directory.data()) == nullptr) {
     return tl::unexpected(Failure(storage::io_failure("mkdir", directory).value()));
   }
   options.backup = directory + "/backup" + kBackupFileSuffix;
-  const auto manifest = take_backup(context, options);
+  const auto manifest = take_backup(target, options);
   const auto file = storage::posix_file_system().open(options.backup, {});
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
@@ -176,7 +177,7 @@ Result<Zxid> copy_backup(Context& context, BackupOptions options, const ByteSink
   return manifest->zxid;
 }
 
-Result<int> back_up_to_pipe(Context& context, const BackupOptions& options) {
+Result<int> back_up_to_pipe(const Target& target, const BackupOptions& options) {
   const bool is_standard = is_standard_output(options.backup);
   if (is_standard && isatty(STDOUT_FILENO) == 1) {
     return failure(ExitCode::kUsage, "a backup is not written to a terminal: redirect the output");
@@ -189,17 +190,17 @@ Result<int> back_up_to_pipe(Context& context, const BackupOptions& options) {
     return failure(ExitCode::kFailed, "the backup could not be written to " +
                                           (is_standard ? "standard output" : options.backup));
   };
-  const std::string servers = TRY(servers_for_pipe(context, options));
-  const Zxid zxid = TRY(servers.empty() ? copy_backup(context, options, sink)
-                                        : stream_backup(context, servers, sink));
-  context.out().note("the backup is complete" +
-                     (zxid == Zxid() ? "" : ", as of zxid " + hex_number(zxid.value())));
+  const std::string servers = TRY(servers_for_pipe(target, options));
+  const Zxid zxid = TRY(servers.empty() ? copy_backup(target, options, sink)
+                                        : stream_backup(target, servers, sink));
+  target.console().note("the backup is complete" +
+                        (zxid == Zxid() ? "" : ", as of zxid " + hex_number(zxid.value())));
   return kDone;
 }
 
 // One after the other, because the downloads share a link and a disk.
-Result<int> back_up_cells(Context& context, const std::string& directory) {
-  auto clusters = TRY(find_clusters(context));
+Result<int> back_up_cells(const Target& target, const std::string& directory) {
+  auto clusters = TRY(find_clusters(target));
   std::string time = time_text(wall_ms() / 1'000);
   std::erase(time, ':');
   Table table({"ENSEMBLE", "FILE", "RESULT"});
@@ -210,9 +211,8 @@ Result<int> back_up_cells(Context& context, const std::string& directory) {
     std::string name = cluster.identity.empty() ? cluster.name : cluster.identity.full_name();
     std::ranges::replace(name, '/', '-');
     const std::string path = fmt::format("{}/{}-{}{}", directory, name, time, kBackupFileSuffix);
-    const auto manifest = cluster.context.addresses().and_then([&](const std::string& servers) {
-      return download_backup(cluster.context, servers, path);
-    });
+    const auto manifest = cluster.target.addresses().and_then(
+        [&](const std::string& servers) { return download_backup(cluster.target, servers, path); });
     codes.push_back(manifest ? kDone : static_cast<int>(manifest.error().code));
     if (manifest) {
       table.add({cluster.name, path, manifest_text(*manifest)});
@@ -221,25 +221,25 @@ Result<int> back_up_cells(Context& context, const std::string& directory) {
     } else {
       table.add({cluster.name, "", Cell("no backup", Colour::kBad)});
       json.push_back({{"error", manifest.error().what}});
-      context.warn(cluster.name + " was not backed up: " + manifest.error().what);
+      target.console().warn(cluster.name + " was not backed up: " + manifest.error().what);
     }
     json.back()["ensemble"] = cluster.name;
   }
-  context.out().print(table, json);
-  return code_of_all(context, clusters, codes);
+  target.console().print(table, json);
+  return code_of_all(target.console(), clusters, codes);
 }
 
-Result<int> run_backup(Context& context, const BackupOptions& options) {
+Result<int> run_backup(const Target& given, const BackupOptions& options) {
   const bool is_piped = is_standard_output(options.backup) || is_pipe(options.backup);
   if (options.cells && is_piped) {
     return failure(ExitCode::kUsage, "--cells writes several files: name a directory for them");
   }
-  if (options.cells) return back_up_cells(context, without_slash(options.backup));
-  context.prefer_local_server(true);
-  if (is_piped) return back_up_to_pipe(context, options);
-  const auto manifest = TRY(take_backup(context, options));
-  context.out().print_done(without_slash(options.backup) + ": " + manifest_text(manifest),
-                           to_json(manifest));
+  if (options.cells) return back_up_cells(given, without_slash(options.backup));
+  const Target target = given.preferring_local_server(true);
+  if (is_piped) return back_up_to_pipe(target, options);
+  const auto manifest = TRY(take_backup(target, options));
+  target.console().print_done(without_slash(options.backup) + ": " + manifest_text(manifest),
+                              to_json(manifest));
   return kDone;
 }
 
@@ -295,72 +295,76 @@ std::string text_of(const ZookeeperData& data) {
                      hex_number(data.zxid.value()));
 }
 
-Result<int> run_from_zookeeper(Context& context, const RestoreOptions& options) {
+Result<int> run_from_zookeeper(const Target& target, const RestoreOptions& options) {
   TRY(refuse_etcd_data(options.backup));
   const zookeeper::Source source{without_slash(options.backup),
                                  without_slash(options.zookeeper_log_dir), options.discard_damaged};
-  const zookeeper::Report report = [&](const std::string& what) { context.warn(what); };
+  const zookeeper::Report report = [&](const std::string& what) { target.console().warn(what); };
   auto converted =
       TRY(options.check ? read_zookeeper(source, report) : read_stopped_zookeeper(source, report));
   const ZookeeperData data = converted.data;
   if (options.check) {
-    context.out().print_done(options.backup + " can be restored: " + text_of(data), to_json(data));
+    target.console().print_done(options.backup + " can be restored: " + text_of(data),
+                                to_json(data));
     return kDone;
   }
   TRY(store_converted(std::move(converted), {options.data_dir, options.log_dir, options.server_id,
                                              id_of_zookeeper(source)}));
   Json json = to_json(data);
   json["serverId"] = TRY(read_my_id(options.data_dir)).value_or(1);
-  context.out().print_done(options.data_dir + " restored: " + text_of(data), json);
-  context.out().note(fmt::format("The directory belongs to server {}.", json["serverId"].dump()));
+  target.console().print_done(options.data_dir + " restored: " + text_of(data), json);
+  target.console().note(
+      fmt::format("The directory belongs to server {}.", json["serverId"].dump()));
   return kDone;
 }
 
-Result<int> run_to_zookeeper(Context& context, const RestoreOptions& options) {
+Result<int> run_to_zookeeper(const Target& target, const RestoreOptions& options) {
   const ExportSource source = TRY(read_export_source(without_slash(options.backup)));
   const auto summary = zookeeper::summarize_export(source.state, limits::kMaxFrameBytes);
-  for (const std::string& loss : summary.losses) context.warn(loss);
+  for (const std::string& loss : summary.losses) target.console().warn(loss);
   if (!summary.first_ttl_node.empty()) {
-    context.warn("ZooKeeper needs extendedTypesEnabled=true, because there are TTL nodes such as " +
-                 summary.first_ttl_node);
+    target.console().warn(
+        "ZooKeeper needs extendedTypesEnabled=true, because there are TTL nodes such as " +
+        summary.first_ttl_node);
   }
   if (!options.check) {
     TRY(install_export(source, {options.data_dir, options.log_dir, options.server_id}));
   }
   const std::string zxid =
       hex_number(zookeeper::exported_zxid(source.state, source.promises).value());
-  context.out().print_done(fmt::format("{} {}: {} znodes, {} sessions, as of zxid {}",
-                                       options.check ? options.backup : options.data_dir,
-                                       options.check ? "can be converted" : "written for ZooKeeper",
-                                       summary.znodes, summary.sessions, zxid),
-                           {{"zxid", zxid},
-                            {"znodes", summary.znodes},
-                            {"sessions", summary.sessions},
-                            {"losses", summary.losses}});
+  target.console().print_done(
+      fmt::format("{} {}: {} znodes, {} sessions, as of zxid {}",
+                  options.check ? options.backup : options.data_dir,
+                  options.check ? "can be converted" : "written for ZooKeeper", summary.znodes,
+                  summary.sessions, zxid),
+      {{"zxid", zxid},
+       {"znodes", summary.znodes},
+       {"sessions", summary.sessions},
+       {"losses", summary.losses}});
   return kDone;
 }
 
-Result<int> run_restore(Context& context, const RestoreOptions& options) {
+Result<int> run_restore(const Target& target, const RestoreOptions& options) {
   if (options.data_dir.empty() && !options.check) {
     return failure(ExitCode::kUsage,
                    "give the destination with --data-dir, or use --check to verify only. To load a "
                    "backup into running servers, use import");
   }
-  if (options.from_zookeeper) return run_from_zookeeper(context, options);
-  if (options.to_zookeeper) return run_to_zookeeper(context, options);
+  if (options.from_zookeeper) return run_from_zookeeper(target, options);
+  if (options.to_zookeeper) return run_to_zookeeper(target, options);
   if (options.check) {
     const auto manifest = TRY(check_backup(options.backup));
-    context.out().print_done(options.backup + " is intact: " + manifest_text(manifest),
-                             to_json(manifest));
+    target.console().print_done(options.backup + " is intact: " + manifest_text(manifest),
+                                to_json(manifest));
     return kDone;
   }
   const auto report = TRY(restore_backup({options.backup, options.revocations_from},
                                          {options.data_dir, options.log_dir, options.server_id}));
-  context.out().print_done(
+  target.console().print_done(
       fmt::format("{} restored: {}; {} sessions and leases expired", options.data_dir,
                   manifest_text(report.manifest), report.manifest.sessions),
       to_json(report));
-  print_restore_notes(context, report);
+  print_restore_notes(target.console(), report);
   return kDone;
 }
 

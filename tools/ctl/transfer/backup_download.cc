@@ -83,7 +83,7 @@ class Download {
 };
 
 // Returns the zxid of the backup.
-Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const ByteSink& sink) {
+Result<Zxid> fetch_backup(Console& console, const GatewayServer& server, const ByteSink& sink) {
   uint64_t bytes = 0;
   Zxid zxid;
   const auto take = [&](const Json& message) -> Result<void> {
@@ -91,7 +91,7 @@ Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const B
     if (piece.empty()) return {};
     zxid = Zxid(parse_number(text_at_pointer(message, "/result/header/revision")).value_or(0));
     TRY(sink(piece));
-    context.show_progress(size_text(bytes += piece.size()) + " received");
+    console.show_progress(size_text(bytes += piece.size()) + " received");
     return {};
   };
   TRY(call_gateway(server, "maintenance/snapshot", Json::object(), take));
@@ -105,7 +105,7 @@ Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const B
 
 }  // namespace
 
-Result<Manifest> download_backup(Context& context, const std::string& servers,
+Result<Manifest> download_backup(const Target& target, const std::string& servers,
                                  const std::string& path) {
   std::error_code error;
   if (std::filesystem::exists(path, error)) {
@@ -118,7 +118,7 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
     is_final = true;
     TRY(Download(path).append(std::string(storage::kDirectAlignBytes, '\0')));
     Download download(path);
-    const auto saved = fetch_backup(context, server, [&](std::string_view piece) {
+    const auto saved = fetch_backup(target.console(), server, [&](std::string_view piece) {
                          return download.append(piece);
                        }).and_then([&](Zxid) { return download.finish(server); });
     is_final = download.has_disk_error();
@@ -126,11 +126,11 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
     manifest.cluster = cluster;
     return {};
   };
-  TRY(download_from_any(context, servers, kBackupWithoutQuorum, save));
+  TRY(download_from_any(target, servers, kBackupWithoutQuorum, save));
   return manifest;
 }
 
-Result<Zxid> stream_backup(Context& context, const std::string& servers, const ByteSink& sink) {
+Result<Zxid> stream_backup(const Target& target, const std::string& servers, const ByteSink& sink) {
   Zxid zxid;
   const auto pass_on = [&](const GatewayServer& server, const ClusterIdentity&,
                            bool& is_final) -> Result<void> {
@@ -147,12 +147,12 @@ Result<Zxid> stream_backup(Context& context, const std::string& servers, const B
       trailer.erase(0, hashed);
       return sink(piece);
     };
-    zxid = TRY(fetch_backup(context, server, take));
+    zxid = TRY(fetch_backup(target.console(), server, take));
     EVP_DigestFinal_ex(hash.get(), reinterpret_cast<unsigned char*>(expected.data()), nullptr);
     if (trailer != expected) return broken_transfer(server);
     return {};
   };
-  TRY(download_from_any(context, servers, kBackupWithoutQuorum, pass_on));
+  TRY(download_from_any(target, servers, kBackupWithoutQuorum, pass_on));
   return zxid;
 }
 

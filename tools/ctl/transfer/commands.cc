@@ -59,39 +59,39 @@ Result<Subtree> stream_past(Past past, const std::string& root, const SubtreeSin
   return subtree;
 }
 
-Result<int> run_export(Context& context, const ExportOptions& options) {
+Result<int> run_export(const Target& target, const ExportOptions& options) {
   if (options.directory && is_standard_output(options.file)) {
     return failure(ExitCode::kUsage, "--dir needs the name of a directory");
   }
-  const ExportWriter::Target target{options.file, options.directory, options.decode};
+  const ExportWriter::Target destination{options.file, options.directory, options.decode};
   std::optional<ExportWriter> writer;
-  const SubtreeSink sink{[&] { writer.emplace(options.path, target); },
+  const SubtreeSink sink{[&] { writer.emplace(options.path, destination); },
                          [&](Znode znode) { return writer->add(std::move(znode)); }};
   Subtree result;
   int64_t time_ms = wall_ms();
   if (options.past.is_set()) {
-    Past past = TRY(load_past(context, options.past, {options.path}));
+    Past past = TRY(load_past(target, options.past, {options.path}));
     time_ms = past.time_ms;
     result = TRY(stream_past(std::move(past), options.path, sink));
   } else {
-    const auto znodes = TRY(context.znodes());
+    const auto znodes = TRY(target.znodes());
     result = TRY(stream_subtree(*znodes, options.path, options.fuzzy, sink));
   }
   // Better no file than one that turns out to be of no use when it is needed.
   if (const std::string trouble = writer->acl_trouble(); !trouble.empty() && !options.masked) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was written. See --masked");
   }
-  TRY(writer->finish(result, time_text(time_ms / 1'000), context.out()));
+  TRY(writer->finish(result, time_text(time_ms / 1'000), target.console()));
   if (!is_standard_output(options.file)) {
     Json json = {{"file", options.file},
                  {"znodes", writer->size()},
                  {"zxid", hex_number(result.zxid.value())},
                  {"atOneZxid", result.at_one_zxid}};
-    add_ensemble(json, context.cell_ensemble());
-    context.out().print_done(std::to_string(writer->size()) + " znodes of " + options.path +
-                                 " written to " + options.file + ", " + consistency_text(result) +
-                                 zxid_suffix(context.cell_ensemble()),
-                             json);
+    add_ensemble(json, target.cell_ensemble());
+    target.console().print_done(std::to_string(writer->size()) + " znodes of " + options.path +
+                                    " written to " + options.file + ", " +
+                                    consistency_text(result) + zxid_suffix(target.cell_ensemble()),
+                                json);
   }
   return kDone;
 }
@@ -160,9 +160,9 @@ void print_difference(Output& out, const Difference& difference,
   }
 }
 
-Result<Exported> read_side(Context& context, const std::string& word) {
-  const Source source = TRY(find_source(context, word));
-  return read_source(context, source, true);
+Result<Exported> read_side(const Target& target, const std::string& word) {
+  const Source source = TRY(find_source(target, word));
+  return read_source(target, source, true);
 }
 
 // Keys from etcd are compared at their own paths, if the other side includes those.
@@ -176,7 +176,7 @@ Result<void> align_keys(Exported& keys, const Exported& other) {
 }
 
 // Returns the left and the right side. With --at or --from, the left one is in the past tree.
-Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOptions& options) {
+Result<std::pair<Exported, Exported>> read_sides(const Target& target, const DiffOptions& options) {
   Source source = parse_source(options.left);
   // Only a znode has a past, so a word that is no path is an etcd key.
   if (options.past.is_set() && options.left.find(':') == std::string::npos) {
@@ -186,38 +186,38 @@ Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOpt
     return failure(ExitCode::kUsage, "give two sources, or a znode path with --at or --from");
   }
   if (!options.past.is_set()) {
-    TRY(check_cell(context, source, parse_source(options.right)));
-    Exported left = TRY(read_side(context, options.left));
-    Exported right = TRY(read_side(context, options.right));
+    TRY(check_cell(target, source, parse_source(options.right)));
+    Exported left = TRY(read_side(target, options.left));
+    Exported right = TRY(read_side(target, options.right));
     TRY(align_keys(left, right));
     TRY(align_keys(right, left));
     return std::pair(std::move(left), std::move(right));
   }
-  context.route_by(source.path);
-  const Past past = TRY(load_past(context, options.past, {source.path}));
+  const Target routed = target.of_path(source.path);
+  const Past past = TRY(load_past(routed, options.past, {source.path}));
   Exported left = exported(past.tree.state, source.path);
   const auto read_present = [&](Znodes* znodes) { return read_target(*znodes, source.path); };
-  Exported right = TRY(options.right.empty() ? context.znodes().and_then(read_present)
-                                             : read_side(context, options.right));
+  Exported right = TRY(options.right.empty() ? routed.znodes().and_then(read_present)
+                                             : read_side(target, options.right));
   if (left.nodes.empty() && right.nodes.empty()) {
     return failure(ExitCode::kNotFound, source.path + ": neither side has such a znode");
   }
   return std::pair(std::move(left), std::move(right));
 }
 
-Result<int> run_diff(Context& context, const DiffOptions& options) {
-  const auto [left, right] = TRY(read_sides(context, options));
+Result<int> run_diff(const Target& target, const DiffOptions& options) {
+  const auto [left, right] = TRY(read_sides(target, options));
   for (const Exported* side : {&left, &right}) {
     if (!side->at_one_zxid) {
-      context.warn(side->root +
-                   " changed while it was read: the result is not a consistent snapshot");
+      target.console().warn(side->root +
+                            " changed while it was read: the result is not a consistent snapshot");
     }
   }
   CompareOptions compare_options = options.compare;
   compare_options.acls = !options.no_acls;
   compare_options.keeps_null = options.past.is_set();
   const std::vector<Difference> differences = compare(left, right, compare_options);
-  Output& out = context.out();
+  Output& out = target.console();
   Json json = Json::array();
   for (const Difference& difference : differences) {
     const auto lines =

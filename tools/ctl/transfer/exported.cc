@@ -14,7 +14,7 @@
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/base/written_text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/etcd_export.h"
 

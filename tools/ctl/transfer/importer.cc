@@ -309,7 +309,7 @@ Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& 
 
 }  // namespace
 
-Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
+Result<std::vector<CounterGoal>> execute(const Target& target, Znodes& znodes,
                                          const ImportPlan& plan, const Exported& wanted,
                                          const Acls& above, const std::string& advice) {
   TRY(must_fit(znodes, plan, wanted));
@@ -330,15 +330,15 @@ Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
   if (std::ranges::any_of(plan.steps, &ImportStep::acls_come_later)) {
     if_interrupted = ". Until then, new parents have a temporary ACL that allows writes";
   }
-  TRY(CounterRaiser(context, if_interrupted).finish(znodes, goals).map_error(incomplete));
+  TRY(CounterRaiser(target, if_interrupted).finish(znodes, goals).map_error(incomplete));
   TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()).map_error(incomplete));
   std::erase_if(goals, [](const CounterGoal& goal) { return goal.current >= goal.next; });
   return goals;
 }
 
-Result<void> refuse_low_counters(const Context& context, const std::vector<CounterGoal>& low) {
+Result<void> refuse_low_counters(Console& console, const std::vector<CounterGoal>& low) {
   if (low.empty()) return {};
-  for (const CounterGoal& goal : low) context.warn(goal.low_text());
+  for (const CounterGoal& goal : low) console.warn(goal.low_text());
   return failure(ExitCode::kFindings,
                  "the znodes were written, but " + count_text(low.size(), "sequence counter") +
                      " stayed low. If you can remove the cause, run the same command again");

@@ -74,12 +74,12 @@ void take_acls_of_place(Exported& wanted, const Exported& there, const Acls& abo
 
 // Carries out the plan, and returns the counters that stay low. `above` protects what is missing
 // above the target. `advice` says how to continue after a failure.
-[[nodiscard]] Result<std::vector<CounterGoal>> execute(const Context& context, Znodes& znodes,
+[[nodiscard]] Result<std::vector<CounterGoal>> execute(const Target& target, Znodes& znodes,
                                                        const ImportPlan& plan,
                                                        const Exported& wanted, const Acls& above,
                                                        const std::string& advice);
 // Warns of each counter that stays low, and fails if there is one.
-[[nodiscard]] Result<void> refuse_low_counters(const Context& context,
+[[nodiscard]] Result<void> refuse_low_counters(Console& console,
                                                const std::vector<CounterGoal>& low);
 // Runs the steps as one transaction, and leaves the counters alone. Returns false, and does
 // nothing, if they do not fit into one.

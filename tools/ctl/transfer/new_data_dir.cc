@@ -15,7 +15,7 @@
 #include "storage/foreign_data.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/base/written_text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/zookeeper/stored_copy.h"
 
 namespace topod::ctl {

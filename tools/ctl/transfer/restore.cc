@@ -63,13 +63,13 @@ void write_system_znode(state::State& state, std::string_view path, std::string_
   writer.add_child(parent, state::last_component(path), data, fields);
 }
 
-Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget target) {
+Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget destination) {
   LoadedBackup backup = TRY(open_backup(source.backup));
   RestoreReport report{.manifest = backup.manifest, .authorized = {}, .registry = {}};
   if (source.check) TRY(source.check(report.manifest));
   LaterData later;
   if (source.revocations_from.empty()) {
-    later = find_later_data(target.data_dir, backup.tree, source.root);
+    later = find_later_data(destination.data_dir, backup.tree, source.root);
     if (!source.is_only_voter) later.clients.reset();
   } else {
     later = TRY(read_later_data(source.revocations_from, backup.tree, source.root));
@@ -109,7 +109,7 @@ Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget 
   uint32_t used =
       std::max(meta.accepted_epoch, last).value() + epochs_since(time ? time->seconds * 1'000 : 0);
   used = std::max({used, later.epoch.value(), report.registry.epochs[id], note.next_epoch()});
-  TRY(make_data_dir(std::move(target), state, used - last.value()));
+  TRY(make_data_dir(std::move(destination), state, used - last.value()));
   note.record(used);
   return report;
 }
@@ -121,43 +121,43 @@ Json to_json(const RestoreReport& report) {
   return json;
 }
 
-Result<void> must_be_same_cluster(const Context& context, const std::string& source,
-                                  const ClusterIdentity& of_source, Znodes& target, bool is_allowed,
-                                  const char* advice) {
+Result<void> must_be_same_cluster(Console& console, const std::string& source,
+                                  const ClusterIdentity& of_source, Znodes& destination,
+                                  bool is_allowed, const char* advice) {
   if (of_source.empty()) return {};
-  const ClusterIdentity of_target = TRY(read_identity(target));
+  const ClusterIdentity of_target = TRY(read_identity(destination));
   if (of_target.id == of_source.id) return {};
   const std::string what =
       fmt::format("{} is from {}, but {} belongs to {}", source, name_beside(of_source, of_target),
-                  target.addresses(), name_beside(of_target, of_source));
+                  destination.addresses(), name_beside(of_target, of_source));
   if (!is_allowed && !of_target.empty()) {
     return failure(ExitCode::kConflict, "nothing was changed: " + what + ". " + advice);
   }
-  context.warn(what);
+  console.warn(what);
   return {};
 }
 
-void print_restore_notes(Context& context, const RestoreReport& report) {
+void print_restore_notes(Console& console, const RestoreReport& report) {
   if (!report.later_sources.empty()) {
-    context.out().note(
+    console.note(
         fmt::format("The restore also consulted {}. Later writes of clients were not restored.",
                     fmt::join(report.later_sources, " and ")));
   }
   if (!report.unreadable.empty()) {
-    context.warn(
+    console.warn(
         "the old data in " + report.unreadable +
         ". If the ensemble was already restored once after this backup, its zxids may now be lower "
         "than before: restart all clients, and reset their stored fencing tokens");
   }
   if (!report.may_lack_revocations) return;
   if (!report.manifest.cluster.empty()) {
-    return context.warn("clients that were revoked after " + report.manifest.time +
+    return console.warn("clients that were revoked after " + report.manifest.time +
                         " are accepted until `topoctl cells sync` has run, which global members do "
                         "every minute. Repeat any later `topoctl rekey --finish`");
   }
   const std::string names =
       report.authorized.empty() ? "none" : fmt::to_string(fmt::join(report.authorized, ", "));
-  context.warn("the backup does not know revocations made after " + report.manifest.time +
+  console.warn("the backup does not know revocations made after " + report.manifest.time +
                ". Authorized clients: " + names +
                ". Repeat any later `topoctl client NAME --revoke` and `topoctl rekey --finish`, "
                "or restore with --revocations-from and the old data directory");

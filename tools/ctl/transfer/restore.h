@@ -9,8 +9,8 @@
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/base/json.h"
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/registry_copy.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 
 namespace topod::ctl {
@@ -46,7 +46,7 @@ struct RestoreReport {
 // data, ACLs, versions and times; the state is rewound (server/recovery/rewind.h), and the members
 // and open invitations of the old ensemble are dropped. Equal sources give equal trees.
 [[nodiscard]] Result<RestoreReport> restore_backup(const RestoreSource& source,
-                                                   RestoreTarget target);
+                                                   RestoreTarget destination);
 
 // Writes a child of /zookeeper or /zookeeper/config into a tree that no server has opened yet. A
 // new znode gets the ACL that cli/super_znode.h would give it.
@@ -58,14 +58,14 @@ inline constexpr const char* kOtherEnsembleAdvice =
     "Choose another --cell, or add --other-ensemble";
 // Before data of `source` is written to running servers. If it is from another ensemble, both are
 // named. That is an error if both belong to a deployment, unless `is_allowed`.
-[[nodiscard]] Result<void> must_be_same_cluster(const Context& context, const std::string& source,
-                                                const ClusterIdentity& of_source, Znodes& target,
-                                                bool is_allowed,
+[[nodiscard]] Result<void> must_be_same_cluster(Console& console, const std::string& source,
+                                                const ClusterIdentity& of_source,
+                                                Znodes& destination, bool is_allowed,
                                                 const char* advice = kOtherEnsembleAdvice);
 
 [[nodiscard]] Json to_json(const RestoreReport& report);
 // Tells the operator what the restore has consulted besides the backup, and which revoked clients
 // it may have authorized again.
-void print_restore_notes(Context& context, const RestoreReport& report);
+void print_restore_notes(Console& console, const RestoreReport& report);
 
 }  // namespace topod::ctl

@@ -43,9 +43,9 @@ Source parse_source(std::string_view word) {
   return {Source::Kind::kNamed, std::string(before.substr(0, before.size() - 1)), path};
 }
 
-Result<Source> parse_servers(Context& context, const std::string& word) {
+Result<Source> parse_servers(const Target& target, const std::string& word) {
   const ConnectString parsed = TRY(parse_connect_string(word, "the list of servers"));
-  if (parsed.needs_tls) TRY(context.must_have_tls());
+  if (parsed.needs_tls) TRY(target.must_have_tls());
   return Source{Source::Kind::kServers, parsed.servers,
                 parsed.chroot.empty() ? "/" : parsed.chroot};
 }
@@ -57,58 +57,60 @@ bool is_url(std::string_view word) {
          word.find_first_not_of('/', scheme_end + 1) == scheme_end + 3;
 }
 
-Result<Source> find_source(Context& context, const std::string& word) {
+Result<Source> find_source(const Target& target, const std::string& word) {
   Source source = parse_source(word);
   const size_t slash = word.find('/');
   std::error_code hidden;
   const bool lists_hosts = source.kind == Source::Kind::kFile && !word.starts_with("file:") &&
                            slash != std::string::npos && word.find(',') < slash &&
                            !std::filesystem::exists(word.substr(0, slash), hidden);
-  if (lists_hosts || is_url(word)) return parse_servers(context, word);
+  if (lists_hosts || is_url(word)) return parse_servers(target, word);
   if (source.kind == Source::Kind::kNamed && source.path.empty()) {
-    source.path = TRY(context.named(source.servers)).root;
+    source.path = TRY(target.named(source.servers)).root;
   }
   return source;
 }
 
-Result<void> check_cell(const Context& context, const Source& one, const Source& other) {
+Result<void> check_cell(const Target& target, const Source& one, const Source& other) {
   const bool matters = one.kind == Source::Kind::kHere || other.kind == Source::Kind::kHere;
-  if (matters || context.options().cell.empty()) return {};
+  if (matters || target.options().cell.empty()) return {};
   return failure(
       ExitCode::kUsage,
       "--cell applies only to a location that starts with /, and none was given: remove --cell");
 }
 
-Result<Znodes*> connect(Context& context, const Source& source) {
-  if (source.kind == Source::Kind::kNamed) return TRY(context.named(source.servers)).znodes;
-  if (source.kind != Source::Kind::kServers) return context.znodes_at(source.path);
+Result<Znodes*> connect(const Target& target, const Source& source) {
+  if (source.kind == Source::Kind::kNamed) return TRY(target.named(source.servers)).znodes;
+  if (source.kind != Source::Kind::kServers) return target.znodes_at(source.path);
   if (names_a_server(source.path)) {
     return failure(
         ExitCode::kUsage,
         source.servers + source.path +
             " has a server after the path: list all servers first, as in a:2181,b:2181/path");
   }
-  return context.servers(source.servers);
+  return target.servers(source.servers);
 }
 
-Result<Context> context_of(Context& context, const Source& source) {
+Result<Target> target_of(const Target& target, const Source& source) {
   if (source.kind == Source::Kind::kHere) {
-    const std::string cell = TRY(context.cell_of(source.path));
-    return context.for_cell(cell, "");
+    const std::string cell = TRY(target.cell_of(source.path));
+    return target.of_cell(cell);
   }
-  GlobalOptions options = context.options();
+  GlobalOptions options = target.options();
   options.cell.clear();
   const bool is_named = source.kind == Source::Kind::kNamed;
-  options.sphere = is_named ? source.servers : TRY(context.sphere_name());
+  options.context = is_named ? source.servers : TRY(target.context_name());
   options.servers = is_named ? "" : source.servers;
-  Context other(options, context.out(), context.connections().without_sessions());
-  if (other.sphere_name()) return other;
-  return context.for_cell(source.servers, "");
+  options.uses_local_server = false;
+  Target other = target.of_path("").with_options(options).with_connections(
+      target.connections().without_sessions());
+  if (other.context_name()) return other;
+  return target.of_cell(source.servers);
 }
 
-Result<Exported> read_source(Context& context, const Source& source, bool fuzzy) {
+Result<Exported> read_source(const Target& target, const Source& source, bool fuzzy) {
   if (source.kind == Source::Kind::kFile) return read_export(source.path);
-  const auto znodes = TRY(connect(context, source));
+  const auto znodes = TRY(connect(target, source));
   auto subtree = read_subtree(*znodes, source.path, fuzzy);
   if (!subtree) {
     Failure why = subtree.error();

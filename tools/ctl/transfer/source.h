@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "tools/ctl/base/result.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
@@ -28,19 +28,18 @@ struct Source {
 
 [[nodiscard]] Source parse_source(std::string_view word);
 // The same with a path, for which its servers may have to be asked.
-[[nodiscard]] Result<Source> find_source(Context& context, const std::string& word);
+[[nodiscard]] Result<Source> find_source(const Target& target, const std::string& word);
 // Parses any form that --servers accepts. The chroot becomes the path.
-[[nodiscard]] Result<Source> parse_servers(Context& context, const std::string& word);
+[[nodiscard]] Result<Source> parse_servers(const Target& target, const std::string& word);
 [[nodiscard]] bool is_url(std::string_view word);
 
 // --cell would have no effect if both places name their servers.
-[[nodiscard]] Result<void> check_cell(const Context& context, const Source& one,
-                                      const Source& other);
+[[nodiscard]] Result<void> check_cell(const Target& target, const Source& one, const Source& other);
 
 // The connection to it; not for kFile.
-[[nodiscard]] Result<Znodes*> connect(Context& context, const Source& source);
+[[nodiscard]] Result<Znodes*> connect(const Target& target, const Source& source);
 // A context that selects the servers of a source, which must not be a file.
-[[nodiscard]] Result<Context> context_of(Context& context, const Source& source);
-[[nodiscard]] Result<Exported> read_source(Context& context, const Source& source, bool fuzzy);
+[[nodiscard]] Result<Target> target_of(const Target& target, const Source& source);
+[[nodiscard]] Result<Exported> read_source(const Target& target, const Source& source, bool fuzzy);
 
 }  // namespace topod::ctl

@@ -103,7 +103,7 @@ class Timeline final : public ChangeSink {
             {"identities", first.identities},
             {"via", first.via},
             {"count", event.changes.size()},
-            {"command", undo_command_text(ensembles_.context(), selection, filter, "")},
+            {"command", undo_command_text(ensembles_.target(), selection, filter, "")},
             {"changes", std::move(changes)}};
   }
 
@@ -158,15 +158,15 @@ Result<ChangeFilter> filter_of(const std::string& path, bool is_recursive) {
 
 }  // namespace
 
-HistoryQuestions::HistoryQuestions(Context context, const ToposphereMonitor& monitor,
+HistoryQuestions::HistoryQuestions(const Target& target, const ToposphereMonitor& monitor,
                                    bool can_write)
-    : monitor_(monitor), can_write_(can_write), context_(std::move(context)) {
-  context_.forget_deployment();
-  context_.send_progress_to([this](const std::string& text) {
-    const std::scoped_lock guard(progress_mutex_);
-    progress_ = text;
-  });
-}
+    : monitor_(monitor),
+      can_write_(can_write),
+      target_(target.refreshed().with_console(
+          Console(target.console(), [this](const std::string& text) {
+            const std::scoped_lock guard(progress_mutex_);
+            progress_ = text;
+          }))) {}
 
 std::optional<http::Answer> HistoryQuestions::answer(const http::Request& request) {
   if (request.is_post) {
@@ -203,27 +203,27 @@ Result<std::unique_lock<std::mutex>> HistoryQuestions::await_turn() {
                  "topoctl is still reading the history for other pages: try again shortly");
 }
 
-Result<Context> HistoryQuestions::context_of(const std::string& cell) {
+Result<Target> HistoryQuestions::target_of(const std::string& cell) {
   const auto tree = monitor_.tree(cell);
   if (tree == nullptr) return failure(ExitCode::kNotFound, "there is no ensemble " + cell);
   const auto session = tree->session();
   if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
-  return context_.for_cell(cell == kGlobalEnsemble ? "" : cell, session->addresses());
+  return target_.of_cell(cell == kGlobalEnsemble ? "" : cell, session->addresses());
 }
 
 ReadChanges HistoryQuestions::reader(Ensembles& ensembles) {
   return [this, &ensembles](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                             ChangeSink& sink) -> Result<Zxid> {
-    Context context = ensembles.context_of(name);
-    if (const auto tree = monitor_.tree(context.options().cell); tree && !tree->session()) {
+    const Target target = ensembles.target_of(name);
+    if (const auto tree = monitor_.tree(target.cell()); tree && !tree->session()) {
       return failure(ExitCode::kUnreachable, "no server is responding");
     }
-    const std::string addresses = TRY(context.addresses());
+    const std::string addresses = TRY(target.addresses());
     // A cell that has moved to other servers has another history.
     KeptChanges& kept = kept_[name];
     if (kept.addresses != addresses) kept = {addresses, std::make_unique<RecentChanges>()};
     ++readers_;
-    auto end = is_stopped_ ? Result<Zxid>() : kept.changes->read(context, filter, since, sink);
+    auto end = is_stopped_ ? Result<Zxid>() : kept.changes->read(target, filter, since, sink);
     --readers_;
     malloc_trim(0);  // or each of the site's threads would keep the memory of a tree
     if (is_stopped_) return failure(ExitCode::kFailed, "topoctl ui is stopping");
@@ -239,8 +239,8 @@ Result<Json> HistoryQuestions::timeline(const std::string& query) {
     return failure(ExitCode::kUsage, "since must be an age in seconds, or 0 for the whole history");
   }
   const auto turn = TRY(await_turn());
-  Context context = TRY(context_of(value("ensemble")));
-  Ensembles ensembles(context);
+  const Target target = TRY(target_of(value("ensemble")));
+  Ensembles ensembles(target);
   return Timeline(ensembles, filter)
       .read(reader(ensembles), seconds == 0 ? 0 : wall_ms() - seconds * 1'000);
 }
@@ -256,8 +256,8 @@ Result<Json> HistoryQuestions::undo(const std::string& body) {
   // One zxid has one author, whose name may not have survived as JSON.
   if (text("/first") != text("/last")) filter.author = text("/author");
   const auto turn = TRY(await_turn());
-  Context context = TRY(context_of(text("/ensemble")));
-  Ensembles ensembles(context);
+  const Target target = TRY(target_of(text("/ensemble")));
+  Ensembles ensembles(target);
   DeploymentUndo undo(ensembles, reader(ensembles), {filter, is_set("skipChanged")});
   TRY(undo.read(selection));
   DeploymentPlan plan = TRY(undo.plan());

@@ -20,7 +20,7 @@ namespace topod::ctl::ui {
 class HistoryQuestions {
  public:
   // `context` selects the global servers, and must not be the monitor's.
-  HistoryQuestions(Context context, const ToposphereMonitor& monitor, bool can_write);
+  HistoryQuestions(const Target& target, const ToposphereMonitor& monitor, bool can_write);
 
   // Returns nothing for another route.
   [[nodiscard]] std::optional<http::Answer> answer(const http::Request& request);
@@ -33,7 +33,7 @@ class HistoryQuestions {
   // Questions wait for each other. The page's other requests need threads too, so few may wait.
   [[nodiscard]] Result<std::unique_lock<std::mutex>> await_turn();
   // The page names an ensemble by its cell.
-  [[nodiscard]] Result<Context> context_of(const std::string& cell);
+  [[nodiscard]] Result<Target> target_of(const std::string& cell);
   [[nodiscard]] ReadChanges reader(Ensembles& ensembles);
   [[nodiscard]] Result<Json> timeline(const std::string& query);
   [[nodiscard]] Result<Json> undo(const std::string& body);
@@ -44,7 +44,7 @@ class HistoryQuestions {
   std::atomic<int> waiting_ = 0;
   std::atomic<bool> is_stopped_ = false;
   std::mutex mutex_;  // of the two below
-  Context context_;
+  Target target_;
   struct KeptChanges {
     std::string addresses;
     std::unique_ptr<RecentChanges> changes;

@@ -8,7 +8,7 @@
 
 #include "server/system/entropy.h"
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/ui/page_files.h"
 
 namespace topod::ctl::ui {

@@ -19,15 +19,8 @@ constexpr int64_t kHourMs = 3'600'000;
 
 // With these, other commands speak to the same servers.
 Json options_of(const GlobalOptions& options) {
-  const std::pair<const char*, const std::string&> given[] = {
-      {"--config", options.config_file}, {"--servers", options.servers},
-      {"--context", options.sphere},     {"--topod-config", options.topod_config},
-      {"--root", options.root},          {"--auth-file", options.auth_file},
-      {"--tls-ca", options.tls.ca},      {"--tls-cert", options.tls.certificate},
-      {"--tls-key", options.tls.key}};
   Json words = Json::array();
-  for (const auto& [name, value] : given) {
-    if (value.empty()) continue;
+  for (const auto& [name, value] : selecting_options(options)) {
     words.push_back(name);
     words.push_back(value);
   }
@@ -36,16 +29,16 @@ Json options_of(const GlobalOptions& options) {
 
 }  // namespace
 
-Result<std::unique_ptr<ToposphereMonitor>> ToposphereMonitor::start(Context& context, Board& board,
-                                                                    bool can_write) {
-  const auto root = TRY(context.root());
-  const auto name = TRY(context.sphere_name());
-  std::unique_ptr<ToposphereMonitor> poller(new ToposphereMonitor(context, board, root));
-  poller->global_ = TRY(poller->open(kGlobal, root, context.session_options()));
+Result<std::unique_ptr<ToposphereMonitor>> ToposphereMonitor::start(const Target& target,
+                                                                    Board& board, bool can_write) {
+  const auto root = TRY(target.root());
+  const auto name = TRY(target.context_name());
+  std::unique_ptr<ToposphereMonitor> poller(new ToposphereMonitor(target, board, root));
+  poller->global_ = TRY(poller->open(kGlobal, root, target.session_options()));
   board.put("hello", {{"type", "hello"},
                       {"sphere", name.empty() ? "toposphere" : name},
                       {"context", name},
-                      {"options", options_of(context.options())},
+                      {"options", options_of(target.options())},
                       {"root", root},
                       {"version", config::topod_version()},
                       {"write", can_write},
@@ -55,8 +48,8 @@ Result<std::unique_ptr<ToposphereMonitor>> ToposphereMonitor::start(Context& con
   return poller;
 }
 
-ToposphereMonitor::ToposphereMonitor(Context& context, Board& board, std::string root)
-    : context_(context),
+ToposphereMonitor::ToposphereMonitor(const Target& target, Board& board, std::string root)
+    : target_(target),
       board_(board),
       root_(std::move(root)),
       began_ms_(wall_ms()),
@@ -149,9 +142,10 @@ void ToposphereMonitor::run() {
 // Who looks at a part of the tree asks for it again.
 void ToposphereMonitor::put_tree(Ensemble& one) {
   if (!one.tree->has_whole_topology() && !std::exchange(one.was_too_large, true)) {
-    context_.warn(one.name + ": " + one.root +
-                  " is too large to copy, so the page shows only part of its tablets and locks. "
-                  "Use `topoctl tablets` and `topoctl locks` to see all");
+    target_.console().warn(
+        one.name + ": " + one.root +
+        " is too large to copy, so the page shows only part of its tablets and locks. "
+        "Use `topoctl tablets` and `topoctl locks` to see all");
   }
   board_.put("tree " + one.name, {{"type", "tree"},
                                   {"ensemble", one.name},
@@ -184,7 +178,7 @@ void ToposphereMonitor::follow_cells() {
     const bool is_same = known != cells_.end() && known->second->addresses == view.servers &&
                          known->second->root == view.root;
     if (is_same || view.servers.empty() || !view.root.starts_with('/')) continue;
-    auto opened = open(name, view.root, context_.session_options(name, view.servers));
+    auto opened = open(name, view.root, target_.session_options(name, view.servers));
     if (!opened) continue;  // validate says what is wrong with its record
     const std::scoped_lock guard(mutex_);
     std::swap(cells_[name], *opened);

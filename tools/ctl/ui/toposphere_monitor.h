@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/changes.h"
 #include "tools/ctl/ui/incidents.h"
@@ -24,8 +24,8 @@ namespace topod::ctl::ui {
 
 class ToposphereMonitor {
  public:
-  // The monitor takes over the context.
-  [[nodiscard]] static Result<std::unique_ptr<ToposphereMonitor>> start(Context& context,
+  // The monitor uses the target on its own thread.
+  [[nodiscard]] static Result<std::unique_ptr<ToposphereMonitor>> start(const Target& target,
                                                                         Board& board,
                                                                         bool can_write);
   ~ToposphereMonitor();
@@ -56,7 +56,7 @@ class ToposphereMonitor {
     uint64_t records_seen = 0;
   };
 
-  ToposphereMonitor(Context& context, Board& board, std::string root);
+  ToposphereMonitor(const Target& target, Board& board, std::string root);
   [[nodiscard]] Result<std::unique_ptr<Ensemble>> open(const std::string& name,
                                                        const std::string& root,
                                                        Result<client::Options> options);
@@ -74,7 +74,7 @@ class ToposphereMonitor {
   void judge();
   [[nodiscard]] Topology whole_topology() const;
 
-  Context& context_;
+  const Target& target_;
   Board& board_;
   const std::string root_;
   const int64_t began_ms_;

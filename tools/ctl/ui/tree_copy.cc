@@ -8,6 +8,7 @@
 #include "server/state/etcd/keys.h"
 #include "tools/ctl/base/message.h"
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/cli/connections.h"
 #include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/walk.h"
 
@@ -237,7 +238,7 @@ void TreeCopy::run() {
 }
 
 bool TreeCopy::connect() {
-  auto client = client::Client::connect(options_);
+  auto client = Connections::open(options_);
   std::shared_ptr<Znodes> made;
   if (client) {
     made = std::make_shared<Znodes>(options_.servers, options_.tls, options_.has_identity(),

@@ -118,26 +118,26 @@ BrowserFile::~BrowserFile() {
 
 // ---- the command --------------------------------------------------------------------------------
 
-Result<int> run_ui(Context& context, const UiOptions& options) {
+Result<int> run_ui(const Target& target, const UiOptions& options) {
   const HeldSignals signals;  // before any thread
   Board board;
-  Context for_history = context.for_cell("", "");
-  const auto watch = TRY(ToposphereMonitor::start(context, board, options.can_write));
+  const Target for_history = target.of_cell("");
+  const auto watch = TRY(ToposphereMonitor::start(target, board, options.can_write));
   const TreeQuestions questions(*watch, options.can_write);
-  HistoryQuestions history(std::move(for_history), *watch, options.can_write);
+  HistoryQuestions history(for_history, *watch, options.can_write);
   const auto site = TRY(Site::open({options.port, options.assets, options.can_write}, board,
                                    [&](const http::Request& request) {
                                      auto answer = history.answer(request);
                                      return answer ? answer : questions.answer(request);
                                    }));
   const std::string address = site->address();
-  if (context.out().is_json()) {
-    context.out().print_json({{"address", address}});
+  if (target.console().is_json()) {
+    target.console().print_json({{"address", address}});
   } else {
-    context.out().print_line(address);
+    target.console().print_line(address);
   }
-  context.out().note("open it in a browser on this machine; press Ctrl-C to stop");
-  context.out().flush();
+  target.console().note("open it in a browser on this machine; press Ctrl-C to stop");
+  target.console().flush();
   std::optional<BrowserFile> browser;
   if (options.opens_browser) {
     browser.emplace(TRY(BrowserFile::open(address)));

@@ -40,11 +40,11 @@ std::string aliases_of(const Topology& topology, const std::string& cell) {
 }
 
 // "12 ms", or why not.
-std::pair<bool, std::string> ask_cell(Context& context, const std::string& name,
+std::pair<bool, std::string> ask_cell(const Target& target, const std::string& name,
                                       const CellView& cell) {
   using std::chrono::steady_clock;
   const auto began = steady_clock::now();
-  const auto znodes = servers_of(context, name, cell);
+  const auto znodes = servers_of(target, name, cell);
   const auto there = znodes ? (*znodes)->exists(cell.root.empty() ? "/" : cell.root)
                             : tl::unexpected(znodes.error());
   if (!there) return {false, there.error().what};
@@ -54,11 +54,11 @@ std::pair<bool, std::string> ask_cell(Context& context, const std::string& name,
   return {true, *there ? time : time + ", nothing at " + cell.root};
 }
 
-Result<int> run_cells(Context& context, const CellsOptions& options) {
-  if (options.check && context.reads_past()) {
+Result<int> run_cells(const Target& target, const CellsOptions& options) {
+  if (options.check && target.reads_past()) {
     return failure(ExitCode::kUsage, "--check asks the present servers: remove --at or --from");
   }
-  const auto topology = TRY(read_topology(context, {.keyspaces = false, .cells = false}));
+  const auto topology = TRY(read_topology(target, {.keyspaces = false, .cells = false}));
   std::vector<std::string> headings = {"CELL", "SERVERS", "ROOT", "VERSION", "ALIASES"};
   if (options.check) headings.emplace_back("ANSWER");
   Table table(headings);
@@ -75,12 +75,12 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
     entry["aliases"] =
         aliases.empty() ? std::vector<std::string>() : split<std::string>(aliases, ',');
     if (options.check) {
-      const auto [answers, answer] = ask_cell(context, name, cell);
+      const auto [answers, answer] = ask_cell(target, name, cell);
       row.emplace_back(answer, answers ? Colour::kGood : Colour::kBad);
       entry["answers"] = answers;
       entry["answer"] = answer;
       all_answer = all_answer && answers;
-      if (auto found = answers ? check_members(context, name, cell) : std::nullopt) {
+      if (auto found = answers ? check_members(target, name, cell) : std::nullopt) {
         entry["members"] = to_json(*found);
         mismatches.push_back(std::move(*found));
       }
@@ -88,10 +88,10 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
     table.add(std::move(row));
     json.push_back(std::move(entry));
   }
-  context.out().print(table, json);
-  if (table.empty()) context.out().note("there are no cells in " + topology.root);
+  target.console().print(table, json);
+  if (table.empty()) target.console().note("there are no cells in " + topology.root);
   for (const Finding& found : mismatches) {
-    context.warn(found.what + "; " + found.advice);
+    target.console().warn(found.what + "; " + found.advice);
   }
   return all_answer && !any_trouble(mismatches) ? kDone : kFound;
 }
@@ -159,18 +159,18 @@ void declare_cell_delete(CLI::App& app, CellOptions& options) {
                "proceed even if the cell has tablets or its servers do not respond");
 }
 
-Result<std::string> cell_path(Context& context, const std::string& name) {
+Result<std::string> cell_path(const Target& target, const std::string& name) {
   if (name.empty() || name.find('/') != std::string::npos) {
     return failure(ExitCode::kUsage, "\"" + name + "\" is not a valid cell name");
   }
-  const auto root = TRY(context.root());
+  const auto root = TRY(target.root());
   return cell_info_path(root, name);
 }
 
 // A session shows only one of the servers.
-Result<void> must_be_one_ensemble(Context& context, const std::string& cell,
+Result<void> must_be_one_ensemble(const Target& target, const std::string& cell,
                                   const std::string& list) {
-  Context of_cell = context.for_cell(cell, list);
+  const Target of_cell = target.of_cell(cell, list);
   if (of_cell.expected_identity().empty()) return {};
   const Servers servers = TRY(find_servers(of_cell));
   for (const MemberReport& report : ask_members(servers.addresses, servers.asking)) {
@@ -181,7 +181,7 @@ Result<void> must_be_one_ensemble(Context& context, const std::string& cell,
 }
 
 // Checks --proxy-port, and returns the address for the record. `servers` are the cell's own.
-Result<std::string> proxy_address(Context& context, const CellOptions& options,
+Result<std::string> proxy_address(const Target& target, const CellOptions& options,
                                   const std::string& servers) {
   const std::string port = std::to_string(options.proxy_port);
   const std::string address = "127.0.0.1:" + port;
@@ -189,7 +189,7 @@ Result<std::string> proxy_address(Context& context, const CellOptions& options,
     return failure(ExitCode::kUsage, "the proxy serves the global ensemble on port " + port +
                                          ": choose another --proxy-port");
   }
-  const Deployment& deployment = *TRY(context.deployment());
+  const Deployment& deployment = *TRY(target.deployment());
   if (!deployment.identity.is_global()) {
     return failure(ExitCode::kUsage,
                    "--proxy-port needs the registry of a deployment, and these servers have none: "
@@ -208,20 +208,20 @@ Result<std::string> proxy_address(Context& context, const CellOptions& options,
 }
 
 // The ensemble at these addresses. Servers that do not answer are taken to be the registered one.
-Result<ClusterIdentity> identity_at(Context& context, const std::string& cell,
+Result<ClusterIdentity> identity_at(const Target& target, const std::string& cell,
                                     const std::string& servers) {
-  const ClusterIdentity registered = TRY(context.deployment())->identity_of(cell);
-  return context.servers(servers)
+  const ClusterIdentity registered = TRY(target.deployment())->identity_of(cell);
+  return target.servers(servers)
       .and_then([](Znodes* znodes) { return read_identity(*znodes); })
       .value_or(registered);
 }
 
 // Cells may share a port only if one ensemble serves them.
-Result<void> must_have_own_port(Context& context, const CellOptions& options,
+Result<void> must_have_own_port(const Target& target, const CellOptions& options,
                                 const ClusterIdentity& identity) {
-  const Deployment& deployment = *TRY(context.deployment());
+  const Deployment& deployment = *TRY(target.deployment());
   const std::string port = std::to_string(options.proxy_port);
-  for (const auto& [other, recorded] : TRY(context.listed_cells())) {
+  for (const auto& [other, recorded] : TRY(target.listed_cells())) {
     if (other == options.name || loopback_port(recorded) != port) continue;
     if (deployment.identity_of(other).id == identity.id) continue;
     return failure(ExitCode::kConflict,
@@ -233,21 +233,21 @@ Result<void> must_have_own_port(Context& context, const CellOptions& options,
 }
 
 // Puts the options into the record, and checks the result. Returns the cell's own addresses.
-Result<std::string> fill_record(Context& context, const CellOptions& options, Json& record) {
+Result<std::string> fill_record(const Target& target, const CellOptions& options, Json& record) {
   if (!options.root.empty()) record["root"] = options.root;
   const std::string root = string_of(record, "root");
   if (!root.starts_with('/')) {
     return failure(ExitCode::kUsage, "the root of a cell must start with /: " + root);
   }
   const std::string recorded = string_of(record, "server_address");
-  const Registry& registry = TRY(context.deployment())->cells;
+  const Registry& registry = TRY(target.deployment())->cells;
   const std::string before = direct_servers(registry, options.name, recorded);
   std::string servers = options.servers.empty() ? before : options.servers;
   if (options.proxy_port != 0) {
     if (options.servers.empty() && registry.contains(options.name)) {
       servers = registry.at(options.name).servers;
     }
-    record["server_address"] = TRY(proxy_address(context, options, servers));
+    record["server_address"] = TRY(proxy_address(target, options, servers));
   } else if (!options.servers.empty()) {
     if (names_proxy(recorded, before) && !options.force) {
       return failure(ExitCode::kConflict,
@@ -259,8 +259,8 @@ Result<std::string> fill_record(Context& context, const CellOptions& options, Js
     record["server_address"] = servers;
   }
   if (options.force) return servers;
-  const auto usable = context.cell(options.name, servers).and_then([&](Znodes*) {
-    return must_be_one_ensemble(context, options.name, servers);
+  const auto usable = target.cell_znodes(options.name, servers).and_then([&](Znodes*) {
+    return must_be_one_ensemble(target, options.name, servers);
   });
   if (usable) return servers;
   return failure(usable.error().code,
@@ -269,23 +269,23 @@ Result<std::string> fill_record(Context& context, const CellOptions& options, Js
 
 // With --proxy-port, the registry is the only way to the cell, so it is written before the record.
 // Returns whether it has changed.
-Result<bool> register_for_proxy(Context& context, const CellOptions& options,
+Result<bool> register_for_proxy(const Target& target, const CellOptions& options,
                                 const std::string& servers) {
   if (options.proxy_port == 0) return false;
-  const Deployment& deployment = *TRY(context.deployment());
+  const Deployment& deployment = *TRY(target.deployment());
   const std::string& name = deployment.identity.deployment;
   const ClusterIdentity found = options.servers.empty()
                                     ? deployment.identity_of(options.name)
-                                    : TRY(identity_at(context, options.name, servers));
+                                    : TRY(identity_at(target, options.name, servers));
   if (found.deployment != name) {
     return failure(ExitCode::kConflict, "nothing was written, because the servers of cell " +
                                             options.name + " are down or not part of deployment " +
                                             name + ": " + how_to_register(name, options.name));
   }
-  TRY(must_have_own_port(context, options, found));
+  TRY(must_have_own_port(target, options, found));
   if (options.servers.empty()) return false;
   auto changed =
-      register_cell(*TRY(context.global()), options.name, {found.name, found.id, servers}, true);
+      register_cell(*TRY(target.global()), options.name, {found.name, found.id, servers}, true);
   if (changed || changed.error().code != ExitCode::kForbidden) return changed;
   return failure(ExitCode::kForbidden,
                  "nothing was written, because only an administrator can update the registry of "
@@ -294,65 +294,64 @@ Result<bool> register_for_proxy(Context& context, const CellOptions& options,
 
 // Without --proxy-port, the registry of a deployment follows the record. Returns whether it has
 // changed.
-Result<bool> follow_in_registry(Context& context, const CellOptions& options) {
-  const Deployment& deployment = *TRY(context.deployment());
+Result<bool> follow_in_registry(const Target& target, const CellOptions& options) {
+  const Deployment& deployment = *TRY(target.deployment());
   if (!deployment.identity.is_global() || options.servers.empty() || options.proxy_port != 0)
     return false;
   const std::string& name = deployment.identity.deployment;
   const std::string& cell = options.name;
-  Znodes& global = *TRY(context.global());
-  const ClusterIdentity found = TRY(identity_at(context, cell, options.servers));
+  Znodes& global = *TRY(target.global());
+  const ClusterIdentity found = TRY(identity_at(target, cell, options.servers));
   if (found.deployment != name) {
-    context.warn("the servers of cell " + cell + " are not part of deployment " + name +
-                 ", so revocations do not reach them: " + how_to_register(name, cell));
+    target.console().warn("the servers of cell " + cell + " are not part of deployment " + name +
+                          ", so revocations do not reach them: " + how_to_register(name, cell));
     return false;
   }
   auto changed = register_cell(global, cell, {found.name, found.id, options.servers}, true);
   if (changed || changed.error().code != ExitCode::kForbidden) return changed;
-  context.warn(
+  target.console().warn(
       "only an administrator can update the registry of the deployment: run `topoctl cells adopt " +
       name + "` on a global member");
   return false;
 }
 
-Result<void> announce_cells(Context& context, Znodes& global) {
-  if (!TRY(context.deployment())->identity.is_global() || !is_superuser(global)) return {};
-  announce_registry(context, global, TRY(context.root()),
-                    [&](const auto& cell, const auto& servers) {
-                      return context.session_options(cell, servers);
-                    });
+Result<void> announce_cells(const Target& target, Znodes& global) {
+  if (!TRY(target.deployment())->identity.is_global() || !is_superuser(global)) return {};
+  announce_registry(target, global, TRY(target.root()), [&](const auto& cell, const auto& servers) {
+    return target.session_options(cell, servers);
+  });
   return {};
 }
 
-Result<int> run_cell_add(Context& context, const CellOptions& options) {
+Result<int> run_cell_add(const Target& target, const CellOptions& options) {
   if (options.servers.empty() && options.proxy_port == 0) {
     return failure(ExitCode::kUsage, "--cell-servers or --proxy-port is required");
   }
-  const auto path = TRY(cell_path(context, options.name));
-  const auto znodes = TRY(context.global());
+  const auto path = TRY(cell_path(target, options.name));
+  const auto znodes = TRY(target.global());
   Json record = {{"server_address", ""}};
-  const std::string servers = TRY(fill_record(context, options, record));
+  const std::string servers = TRY(fill_record(target, options, record));
   const auto exists =
       failure(ExitCode::kConflict,
               "cell " + options.name + " already exists: " + path + "; see `topoctl cells update`");
   if (const auto node = znodes->get_if_there(path).value_or(std::nullopt)) {
     if (!options.ensure || encode_record("CellInfo", record) != node->bytes()) return exists;
   }
-  const bool was_registered = TRY(register_for_proxy(context, options, servers));
-  const bool is_new = TRY(create_cell_info(context, *znodes, path, record));
+  const bool was_registered = TRY(register_for_proxy(target, options, servers));
+  const bool is_new = TRY(create_cell_info(target.console(), *znodes, path, record));
   if (!is_new && !options.ensure) return exists;
-  const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered || is_new;
-  if (is_changed) TRY(announce_cells(context, *znodes));
+  const bool is_changed = TRY(follow_in_registry(target, options)) || was_registered || is_new;
+  if (is_changed) TRY(announce_cells(target, *znodes));
   const std::string done = is_changed ? "added" : "unchanged";
   Json json = {{"cell", options.name}, {"done", done}, {"record", record}};
   if (options.ensure) json["changed"] = is_changed;
-  context.out().print_done("cell " + options.name + " " + done, json);
+  target.console().print_done("cell " + options.name + " " + done, json);
   return kDone;
 }
 
-Result<int> run_cell_update(Context& context, const CellOptions& options) {
-  const auto path = TRY(cell_path(context, options.name));
-  const auto znodes = TRY(context.global());
+Result<int> run_cell_update(const Target& target, const CellOptions& options) {
+  const auto path = TRY(cell_path(target, options.name));
+  const auto znodes = TRY(target.global());
   const auto node = znodes->get(path);
   if (!node && node.error().code == ExitCode::kNotFound) return no_cell(options.name);
   if (!node) return tl::unexpected(node.error());
@@ -363,43 +362,45 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
                    "nothing to change: give --cell-servers, --proxy-port or --cell-root");
   }
   Json record = *before;
-  const std::string servers = TRY(fill_record(context, options, record));
+  const std::string servers = TRY(fill_record(target, options, record));
   const auto bytes = encode_record("CellInfo", record);
   if (!bytes) return failure(ExitCode::kUsage, bytes.error());
   int32_t version = node->stat.version;
   if (options.version != kAnyVersion && options.version != version) {
     return tl::unexpected(Failure(client::Error{.code = ErrorCode::kBadVersion, .path = path}));
   }
-  const bool was_registered = TRY(register_for_proxy(context, options, servers));
+  const bool was_registered = TRY(register_for_proxy(target, options, servers));
   const bool is_rewritten = record != *before;
   if (is_rewritten) {
     version = TRY(znodes->set(path, *bytes, version)).version;
-    context.warn("restart every Vitess process that already uses cell " + options.name +
-                 ". When a cell's record changes, a running vtgate stops watching that cell, and "
-                 "logs no error");
+    target.console().warn(
+        "restart every Vitess process that already uses cell " + options.name +
+        ". When a cell's record changes, a running vtgate stops watching that cell, and "
+        "logs no error");
   }
-  const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered;
-  if (is_changed || is_rewritten) TRY(announce_cells(context, *znodes));
-  context.out().print_done("cell " + options.name +
-                               (is_rewritten ? " updated, version " + std::to_string(version)
-                                : is_changed ? " updated in the registry; its record is unchanged"
-                                             : " unchanged"),
-                           {{"cell", options.name},
-                            {"done", "updated"},
-                            {"changed", is_rewritten || is_changed},
-                            {"version", version}});
+  const bool is_changed = TRY(follow_in_registry(target, options)) || was_registered;
+  if (is_changed || is_rewritten) TRY(announce_cells(target, *znodes));
+  target.console().print_done(
+      "cell " + options.name +
+          (is_rewritten ? " updated, version " + std::to_string(version)
+           : is_changed ? " updated in the registry; its record is unchanged"
+                        : " unchanged"),
+      {{"cell", options.name},
+       {"done", "updated"},
+       {"changed", is_rewritten || is_changed},
+       {"version", version}});
   return kDone;
 }
 
-Result<int> run_cell_delete(Context& context, const CellOptions& options) {
-  const auto path = TRY(cell_path(context, options.name));
-  const auto znodes = TRY(context.global());
-  const bool is_registered = TRY(context.deployment())->cells.contains(options.name);
+Result<int> run_cell_delete(const Target& target, const CellOptions& options) {
+  const auto path = TRY(cell_path(target, options.name));
+  const auto znodes = TRY(target.global());
+  const bool is_registered = TRY(target.deployment())->cells.contains(options.name);
   // A client may have deleted the record of a cell that is still registered.
   const bool has_record = !is_registered || TRY(znodes->is_there(path));
   if (!options.force && has_record) {
     const TopologyParts parts{.keyspaces = false, .only_below = "tablets", .only = {options.name}};
-    const auto topology = TRY(read_topology(context, parts));
+    const auto topology = TRY(read_topology(target, parts));
     const CellView& cell = topology.cells.at(options.name);
     if (!cell.unreadable.empty()) {
       return failure(ExitCode::kUnreachable, "cannot check whether cell " + options.name +
@@ -420,13 +421,13 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
   (void)znodes->remove(std::string(parent_of(path)), kAnyVersion);
   if (is_registered && (!has_record || is_superuser(*znodes))) {
     TRY(unregister_cell(*znodes, options.name));
-    TRY(announce_cells(context, *znodes));
+    TRY(announce_cells(target, *znodes));
   } else if (is_registered) {
-    context.warn(
+    target.console().warn(
         "the cell stays in the registry of the deployment: repeat this as an administrator");
   }
-  context.out().print_done("cell " + options.name + " deleted; the data on its servers is kept",
-                           {{"cell", options.name}, {"done", "deleted"}});
+  target.console().print_done("cell " + options.name + " deleted; the data on its servers is kept",
+                              {{"cell", options.name}, {"done", "deleted"}});
   return kDone;
 }
 
@@ -437,7 +438,8 @@ std::vector<Command> cell_commands() {
       {"cells", group::kTopology, "list the cells with their servers and root paths", "",
        "topoctl cells\n"
        "topoctl cells --check && echo all cells answer",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_cells, run_cells)), kWithoutCell},
+       at_any_time(Reads::kTopology, reading(declare_cells, run_cells, Leniency::kGaps)),
+       kWithoutCell},
       {"cells add", group::kTopology, "add a cell",
        "The cell's servers must respond, unless you give --force. With --proxy-port, Vitess "
        "reaches\n"

@@ -93,10 +93,10 @@ std::optional<AddressMismatch> compare_with_members(const std::string& servers,
   return std::nullopt;
 }
 
-std::optional<Finding> check_members(Context& context, const std::string& name,
+std::optional<Finding> check_members(const Target& target, const std::string& name,
                                      const CellView& cell) {
   if (cell.recorded_servers().find(',') == std::string::npos) return std::nullopt;
-  const auto ensemble = servers_of(context, name, cell).and_then([](Znodes* znodes) {
+  const auto ensemble = servers_of(target, name, cell).and_then([](Znodes* znodes) {
     return read_client_addresses(*znodes);
   });
   const auto found = ensemble ? compare_with_members(cell.servers, *ensemble) : std::nullopt;

@@ -8,7 +8,7 @@
 
 #include "server/state/configuration.h"
 #include "tools/ctl/base/finding.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
@@ -25,7 +25,7 @@ struct AddressMismatch {
 
 // A warning if the record lists a server that is not a member, or else a note if it omits a voter.
 // A single address is not compared: Vitess's zk2 plug-in with TLS exits when it reads a list.
-[[nodiscard]] std::optional<Finding> check_members(Context& context, const std::string& name,
+[[nodiscard]] std::optional<Finding> check_members(const Target& target, const std::string& name,
                                                    const CellView& cell);
 
 }  // namespace topod::ctl

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/vitess/record_kinds.h"
 
 namespace topod::ctl {
@@ -16,24 +16,24 @@ inline constexpr const char* kGlobalEnsemble = "global";
 
 class Ensembles {
  public:
-  // The context must outlive this object, and its path must have been routed.
-  explicit Ensembles(Context& context);
+  // The target must outlive this object.
+  explicit Ensembles(const Target& target);
 
-  [[nodiscard]] Context& context() { return context_; }
+  [[nodiscard]] const Target& target() { return target_; }
   [[nodiscard]] const VitessRoots& roots() const { return roots_; }
-  // The name of the ensemble that the context selects.
+  // The name of the ensemble that the target selects.
   [[nodiscard]] const std::string& selected() const { return selected_; }
   [[nodiscard]] bool contains(const std::string& name) const { return cells_.contains(name); }
 
   // A failure is remembered, so an ensemble that is down costs one timeout.
   [[nodiscard]] Result<Znodes*> znodes(const std::string& name);
-  // A context that selects this ensemble, and has its own connections.
-  [[nodiscard]] Context context_of(const std::string& name);
+  // The result selects this ensemble, and has its own sessions.
+  [[nodiscard]] Target target_of(const std::string& name);
   // How far the clock of this ensemble's leader is ahead of the global leader's, or 0 if unknown.
   [[nodiscard]] int64_t clock_offset_ms(const std::string& name);
 
  private:
-  Context& context_;
+  const Target& target_;
   VitessRoots roots_;
   std::string selected_ = kGlobalEnsemble;
   std::map<std::string, std::string> cells_;  // one cell of each ensemble

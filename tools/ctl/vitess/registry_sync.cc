@@ -45,22 +45,22 @@ Result<RegistryCopy> copy_registry(Znodes& global, const std::string& root) {
   return copy;
 }
 
-Result<void> recover_cell(Context& context, Znodes& global, const RegistryCopy& later,
+Result<void> recover_cell(const Target& target, Znodes& global, const RegistryCopy& later,
                           const std::string& cell) {
   // The record comes first, so that the next run completes an interrupted one.
-  const std::string path = cell_info_path(TRY(context.root()), cell);
+  const std::string path = cell_info_path(TRY(target.root()), cell);
   if (later.records.contains(cell) && !TRY(global.is_there(path))) {
     const auto record = decode_record("CellInfo", later.records.at(cell));
-    if (record) TRY(create_cell_info(context, global, path, *record));
+    if (record) TRY(create_cell_info(target.console(), global, path, *record));
   }
   TRY(register_cell(global, cell, later.cells.at(cell), /*may_move=*/true));
-  context.out().note("Cell " + cell + " is newer than the backup, and was registered again.");
+  target.console().note("Cell " + cell + " is newer than the backup, and was registered again.");
   return {};
 }
 
 }  // namespace
 
-std::vector<RegistryCopy> ask_other_ensembles(const Context& context, const state::State& backup,
+std::vector<RegistryCopy> ask_other_ensembles(const Target& target, const state::State& backup,
                                               const std::shared_ptr<client::Tls>& tls) {
   const ClusterIdentity own = ClusterIdentity::of(backup);
   std::set<std::string> others;
@@ -74,10 +74,10 @@ std::vector<RegistryCopy> ask_other_ensembles(const Context& context, const stat
   others.erase("");
   const auto ask = [&](const std::string& servers) -> Result<RegistryCopy> {
     client::Options options{.servers = servers,
-                            .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+                            .call_timeout_ms = static_cast<int32_t>(target.timeout_ms()),
                             .tls = tls};
     options.fails_if_all_down = true;
-    Znodes znodes(servers, tls, true, TRY(client::Client::connect(options)));
+    Znodes znodes(servers, tls, true, TRY(Connections::open(options)));
     return read_registry_copy(znodes);
   };
   std::vector<std::future<Result<RegistryCopy>>> answers;
@@ -91,16 +91,16 @@ std::vector<RegistryCopy> ask_other_ensembles(const Context& context, const stat
   return copies;
 }
 
-void announce_registry(const Context& context, Znodes& global, const std::string& root,
+void announce_registry(const Target& target, Znodes& global, const std::string& root,
                        const CellSessionOptions& options_of) {
   const auto present = copy_registry(global, root);
   const auto own = read_registry_copy(global);
   // After a restore, the copies must stay until their cells have been recovered.
   if (!present || !own || own->restore != present->restore) return;
   const auto announce = [&](client::Options options, const std::string& id) -> Result<void> {
-    options.call_timeout_ms = static_cast<int32_t>(context.short_timeout_ms());
+    options.call_timeout_ms = static_cast<int32_t>(target.short_timeout_ms());
     options.fails_if_all_down = true;
-    Znodes cell(options.servers, options.tls, true, TRY(client::Client::connect(options)));
+    Znodes cell(options.servers, options.tls, true, TRY(Connections::open(options)));
     if (TRY(read_identity(cell)).id != id) return {};
     RegistryCopy copy = *present;
     copy.epochs = TRY(read_registry_copy(cell)).epochs;
@@ -114,8 +114,8 @@ void announce_registry(const Context& context, Znodes& global, const std::string
   for (const auto& one : running) one.wait();
 }
 
-Result<void> recover_cells(Context& context, Znodes& global, RegistryCopy later) {
-  const std::string root = TRY(context.root());
+Result<void> recover_cells(const Target& target, Znodes& global, RegistryCopy later) {
+  const std::string root = TRY(target.root());
   const int64_t handled_restore = TRY(read_registry_copy(global)).restore;
   const RegistryCopy present = TRY(copy_registry(global, root));
   const auto from = TRY(global.get_if_there(join_path(state::kRestoredPath, "from")));
@@ -128,26 +128,27 @@ Result<void> recover_cells(Context& context, Znodes& global, RegistryCopy later)
   for (const auto& [cell, entry] : later.cells) {
     Result<void> recovered;
     if (!present.cells.contains(cell)) {
-      recovered = recover_cell(context, global, later, cell);
+      recovered = recover_cell(target, global, later, cell);
     } else if (is_untouched) {
       recovered = register_cell(global, cell, entry, /*may_move=*/true).map([](bool) {});
     }
     if (recovered) continue;
     if (recovered.error().code != ExitCode::kConflict) return recovered;
-    context.warn("cell " + cell + " was not registered again: " + recovered.error().what);
+    target.console().warn("cell " + cell + " was not registered again: " + recovered.error().what);
   }
   later.restore = present.restore;
   return write_registry_copy(global, later);
 }
 
-Result<bool> sync_registry_copies(Context& context, const std::vector<std::string>& unreachable) {
-  const Deployment& deployment = *TRY(context.deployment());
+Result<bool> sync_registry_copies(const Target& target,
+                                  const std::vector<std::string>& unreachable) {
+  const Deployment& deployment = *TRY(target.deployment());
   if (deployment.is_cached || !deployment.identity.is_global()) return false;
-  auto clusters = TRY(find_clusters(context));
+  auto clusters = TRY(find_clusters(target));
   std::erase_if(clusters,
                 [&](const Cluster& one) { return std::ranges::count(unreachable, one.name) > 0; });
   const auto copies = for_each_cluster(clusters, [](Cluster& one) -> Result<RegistryCopy> {
-    Znodes& znodes = *TRY(one.context.znodes());
+    Znodes& znodes = *TRY(one.target.znodes());
     RegistryCopy copy = TRY(read_registry_copy(znodes));
     const client::Reply reply = TRY(znodes.call(client::exists_request("/")));
     copy.epochs[one.identity.id] = epoch_of(reply.zxid).value();
@@ -162,16 +163,17 @@ Result<bool> sync_registry_copies(Context& context, const std::vector<std::strin
   for (const auto& copy : copies) {
     if (copy) known.merge(*copy);
   }
-  Znodes& global = *TRY(context.global());
-  TRY(recover_cells(context, global, known));
-  const std::string root = TRY(context.root());
+  Znodes& global = *TRY(target.global());
+  TRY(recover_cells(target, global, known));
+  const std::string root = TRY(target.root());
   RegistryCopy present = TRY(copy_registry(global, root));
   present.epochs = known.epochs;
   for (size_t i = 0; i < clusters.size(); ++i) {
     if (!copies[i]) continue;
-    const auto written = write_registry_copy(*TRY(clusters[i].context.znodes()), present);
+    const auto written = write_registry_copy(*TRY(clusters[i].target.znodes()), present);
     if (written) continue;
-    context.warn(clusters[i].name + " did not get a copy of the registry: " + written.error().what);
+    target.console().warn(clusters[i].name +
+                          " did not get a copy of the registry: " + written.error().what);
   }
   return present.cells != deployment.cells;
 }

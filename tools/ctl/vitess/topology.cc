@@ -179,10 +179,10 @@ Result<std::vector<Znode>> walk_if_there(Znodes& znodes, const std::string& root
   return found;
 }
 
-Result<void> read_cell(Context& context, Topology& topology, const std::string& name,
+Result<void> read_cell(const Target& target, Topology& topology, const std::string& name,
                        const TopologyParts& parts) {
   const CellView& cell = topology.cells[name];
-  const auto znodes = TRY(servers_of(context, name, cell));
+  const auto znodes = TRY(servers_of(target, name, cell));
   const std::string root =
       parts.only_below.empty() ? cell.root : join_path(cell.root, parts.only_below);
   const auto found = TRY(walk_if_there(*znodes, root));
@@ -192,9 +192,9 @@ Result<void> read_cell(Context& context, Topology& topology, const std::string& 
 
 }  // namespace
 
-Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
-  const auto root = TRY(context.root());
-  const auto znodes = TRY(context.global());
+Result<Topology> read_topology(const Target& target, const TopologyParts& parts) {
+  const auto root = TRY(target.root());
+  const auto znodes = TRY(target.global());
   Topology topology;
   const auto there = TRY(znodes->exists(root));
   if (!there) {
@@ -211,7 +211,7 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
     }
   }
   add_global(topology, root, all);
-  bypass_proxies(topology, TRY(context.deployment())->cells);
+  bypass_proxies(topology, TRY(target.deployment())->cells);
   for (const std::string& name : parts.only) {
     if (!topology.cells.contains(name)) return no_cell(name);
   }
@@ -223,17 +223,17 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
       continue;
     }
     const auto done = cell.root.starts_with('/')
-                          ? read_cell(context, topology, name, parts)
+                          ? read_cell(target, topology, name, parts)
                           : failure(ExitCode::kFailed, "its CellInfo has no root");
     if (!done) cell.unreadable = done.error().what;
-    if (!done && context.reads_past() && cell.root.starts_with('/'))
+    if (!done && target.reads_past() && cell.root.starts_with('/'))
       cell.past_failure = done.error().code;
   }
   return topology;
 }
 
-Result<Znodes*> servers_of(Context& context, const std::string& name, const CellView& cell) {
-  if (!cell.servers.empty()) return context.cell(name, cell.servers);
+Result<Znodes*> servers_of(const Target& target, const std::string& name, const CellView& cell) {
+  if (!cell.servers.empty()) return target.cell_znodes(name, cell.servers);
   return failure(ExitCode::kFailed, "its CellInfo has no address");
 }
 
@@ -241,14 +241,14 @@ std::string cell_info_path(const std::string& root, const std::string& cell) {
   return join_path(join_path(join_path(root, "cells"), cell), "CellInfo");
 }
 
-Result<bool> create_cell_info(Context& context, Znodes& global, const std::string& path,
+Result<bool> create_cell_info(Console& console, Znodes& global, const std::string& path,
                               const Json& record) {
   const auto bytes = encode_record("CellInfo", record);
   if (!bytes) return failure(ExitCode::kUsage, bytes.error());
   auto there = global.get_if_there(path).value_or(std::nullopt);
   if (!there) {
     const auto created =
-        create_with_parents(context, global, path, *bytes, {}, AclFrom::kAboveForFile);
+        create_with_parents(console, global, path, *bytes, {}, AclFrom::kAboveForFile);
     if (created || created.error().code != ExitCode::kConflict)
       return created.map([](const auto&) { return true; });
     there = global.get_if_there(path).value_or(std::nullopt);

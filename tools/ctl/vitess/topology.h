@@ -12,7 +12,7 @@
 
 #include "tools/ctl/base/finding.h"
 #include "tools/ctl/base/message.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
@@ -106,12 +106,12 @@ struct TopologyParts {
   std::set<std::string> down = {};  // these are known to be unreadable, and are not asked
 };
 // A cell that cannot be read says so in `unreadable`; the global topology must be there.
-[[nodiscard]] Result<Topology> read_topology(Context& context, const TopologyParts& parts);
+[[nodiscard]] Result<Topology> read_topology(const Target& target, const TopologyParts& parts);
 
 // The path of a cell's CellInfo below the root of the global topology.
 [[nodiscard]] std::string cell_info_path(const std::string& root, const std::string& cell);
 // Creates that record. Returns false if an equal one exists, and fails if a different one does.
-[[nodiscard]] Result<bool> create_cell_info(Context& context, Znodes& global,
+[[nodiscard]] Result<bool> create_cell_info(Console& console, Znodes& global,
                                             const std::string& path, const Json& record);
 
 // What somebody is told who names what is not there.
@@ -121,7 +121,7 @@ struct TopologyParts {
                                                const std::string& shard);
 
 // A connection to the cell's own servers.
-[[nodiscard]] Result<Znodes*> servers_of(Context& context, const std::string& name,
+[[nodiscard]] Result<Znodes*> servers_of(const Target& target, const std::string& name,
                                          const CellView& cell);
 
 // ---- what records say --------------------------------------------------------------------------

@@ -28,29 +28,29 @@ Json record_json(const Record& record) {
 
 // Says which cells are missing from what was printed; that is an error, not an empty list. If
 // nothing is missing, `why_empty` is said, if there is a reason.
-Result<int> finish(Context& context, const Topology& topology, const std::string& why_empty = "") {
+Result<int> finish(Console& console, const Topology& topology, const std::string& why_empty = "") {
   bool whole = true;
   for (const auto& [name, cell] : topology.cells) {
     if (cell.unreadable.empty()) continue;
     const std::string at = cell.servers.empty() ? "" : " at " + cell.servers;
-    context.warn("cell " + name + at + " was skipped: " + cell.unreadable);
+    console.warn("cell " + name + at + " was skipped: " + cell.unreadable);
     whole = false;
   }
   for (const Finding& trouble : topology.troubles) {
     if (trouble.severity != Finding::Severity::kProblem) continue;
-    context.warn(trouble.where + " was skipped: " + trouble.what);
+    console.warn(trouble.where + " was skipped: " + trouble.what);
     whole = false;
   }
   if (!whole) return static_cast<int>(ExitCode::kUnreachable);
-  if (!why_empty.empty()) context.out().note(why_empty);
+  if (!why_empty.empty()) console.note(why_empty);
   return kDone;
 }
 
 // ---- keyspaces and shards ----------------------------------------------------------------------
 
-Result<int> run_keyspaces(Context& context, const NoOptions& options) {
+Result<int> run_keyspaces(const Target& target, const NoOptions& options) {
   (void)options;
-  const auto topology = TRY(read_topology(context, {.cells = false}));
+  const auto topology = TRY(read_topology(target, {.cells = false}));
   Table table({"KEYSPACE", "TYPE", "SHARDS", "SHARDED", "DURABILITY", "BASE"});
   table.right(2);
   Json json = Json::array();
@@ -69,8 +69,8 @@ Result<int> run_keyspaces(Context& context, const NoOptions& options) {
     if (keyspace.vschema) entry["vschema"] = vschema;
     json.push_back(std::move(entry));
   }
-  context.out().print(table, json);
-  return finish(context, topology,
+  target.console().print(table, json);
+  return finish(target.console(), topology,
                 table.empty() ? "there are no keyspaces in " + topology.root : "");
 }
 
@@ -128,14 +128,14 @@ std::set<std::string> types_of_shard(std::map<std::string, Traffic>& cells,
 }
 
 // A Reshard switches reads separately from writes, and only the cells record that.
-Result<Traffic> read_traffic(Context& context, const Topology& global) {
-  context.shorten_timeout();
-  const auto local = TRY(read_topology(context, {.keyspaces = false, .only_below = "keyspaces"}));
+Result<Traffic> read_traffic(const Target& given, const Topology& global) {
+  const Target target = given.with_short_timeout();
+  const auto local = TRY(read_topology(target, {.keyspaces = false, .only_below = "keyspaces"}));
   std::map<std::string, Traffic> cells;
   for (const auto& [name, cell] : local.cells) {
     if (!cell.srv_keyspaces.empty()) cells[name] = traffic_of(cell);
     if (cell.unreadable.empty()) continue;
-    context.out().note("the traffic of cell " + name + " is not shown: " + cell.unreadable);
+    target.console().note("the traffic of cell " + name + " is not shown: " + cell.unreadable);
   }
   Traffic all;
   for (const auto& [keyspace, view] : global.keyspaces) {
@@ -148,25 +148,25 @@ Result<Traffic> read_traffic(Context& context, const Topology& global) {
   return all;
 }
 
-Result<int> run_shards(Context& context, const KeyspaceOptions& options) {
-  auto topology = TRY(read_topology(context, {.cells = false}));
+Result<int> run_shards(const Target& target, const KeyspaceOptions& options) {
+  auto topology = TRY(read_topology(target, {.cells = false}));
   if (!options.keyspace.empty()) {
     std::erase_if(topology.keyspaces,
                   [&](const auto& one) { return one.first != options.keyspace; });
     if (topology.keyspaces.empty()) return no_keyspace(options.keyspace);
   }
   ShardList list;
-  if (context.out().format() != Format::kText &&
+  if (target.console().format() != Format::kText &&
       std::ranges::any_of(topology.keyspaces,
                           [](const auto& one) { return has_idle_shard(one.second); })) {
-    list.traffic = TRY(read_traffic(context, topology));
+    list.traffic = TRY(read_traffic(target, topology));
   }
   for (const auto& [keyspace, view] : topology.keyspaces) {
     for (const auto& [name, shard] : view.shards) add_shard(list, keyspace, name, shard);
   }
-  context.out().print(list.table, list.json);
-  if (!list.table.empty()) return finish(context, topology);
-  return finish(context, topology,
+  target.console().print(list.table, list.json);
+  if (!list.table.empty()) return finish(target.console(), topology);
+  return finish(target.console(), topology,
                 options.keyspace.empty() ? "there are no shards in " + topology.root
                                          : "keyspace " + options.keyspace + " has no shards");
 }
@@ -224,10 +224,10 @@ void add_tablet(TabletList& list, const std::string& alias, const Record& tablet
 }
 
 // Nothing was found: is it because there is no such keyspace or shard?
-Result<void> must_exist(Context& context, const TabletsOptions& options) {
+Result<void> must_exist(const Target& target, const TabletsOptions& options) {
   if (options.keyspace.empty()) return {};
-  const auto root = TRY(context.root());
-  const auto znodes = TRY(context.global());
+  const auto root = TRY(target.root());
+  const auto znodes = TRY(target.global());
   std::string path = join_path(join_path(root, "keyspaces"), options.keyspace);
   if (!options.shard.empty()) path = join_path(join_path(path, "shards"), options.shard);
   if (TRY(znodes->exists(path))) return {};
@@ -236,28 +236,29 @@ Result<void> must_exist(Context& context, const TabletsOptions& options) {
 }
 
 // "there are no tablets of type replica in keyspace commerce".
-std::string no_tablets_text(const Context& context, const TabletsOptions& options) {
+std::string no_tablets_text(const Target& target, const TabletsOptions& options) {
   std::string text = "there are no tablets";
   if (!options.type.empty()) text += " of type " + options.type;
   if (!options.shard.empty()) text += " in shard " + options.shard;
   if (!options.keyspace.empty()) text += " in keyspace " + options.keyspace;
-  const std::string& cell = context.options().cell;
+  const std::string& cell = target.cell();
   return text + (cell.empty() ? "" : " in cell " + cell);
 }
 
-Result<int> run_tablets(Context& context, const TabletsOptions& options) {
+Result<int> run_tablets(const Target& target, const TabletsOptions& options) {
   TopologyParts parts{.keyspaces = false, .only_below = "tablets"};
-  if (!context.options().cell.empty()) parts.only = {context.options().cell};
-  const auto topology = TRY(read_topology(context, parts));
+  if (!target.cell().empty()) parts.only = {target.cell()};
+  const auto topology = TRY(read_topology(target, parts));
   TabletList list;
   for (const auto& [name, cell] : topology.cells) {
     for (const auto& [alias, tablet] : cell.tablets) {
       if (is_wanted(tablet.value, options)) add_tablet(list, alias, tablet);
     }
   }
-  if (list.json.empty()) TRY(must_exist(context, options));
-  context.out().print(list.table, list.json);
-  return finish(context, topology, list.table.empty() ? no_tablets_text(context, options) : "");
+  if (list.json.empty()) TRY(must_exist(target, options));
+  target.console().print(list.table, list.json);
+  return finish(target.console(), topology,
+                list.table.empty() ? no_tablets_text(target, options) : "");
 }
 
 // ---- show --------------------------------------------------------------------------------------
@@ -309,11 +310,11 @@ void print_serving(Output& out, const Json& serving) {
   }
 }
 
-Result<int> run_show(Context& context, const ShowOptions& options) {
+Result<int> run_show(const Target& target, const ShowOptions& options) {
   const size_t slash = options.place.find('/');
   const std::string keyspace = options.place.substr(0, slash);
   const std::string only = slash == std::string::npos ? "" : options.place.substr(slash + 1);
-  const auto topology = TRY(read_topology(context, {}));
+  const auto topology = TRY(read_topology(target, {}));
   const auto found = topology.keyspaces.find(keyspace);
   if (found == topology.keyspaces.end()) return no_keyspace(keyspace);
   if (!only.empty() && !found->second.shards.contains(only)) return no_shard(keyspace, only);
@@ -336,7 +337,7 @@ Result<int> run_show(Context& context, const ShowOptions& options) {
   json["shards"] = shards.json;
   json["tablets"] = tablets.json;
   json["serving"] = serving;
-  Output& out = context.out();
+  Output& out = target.console();
   if (out.format() == Format::kTable) {
     const Json record = found->second.keyspace ? found->second.keyspace->value : Json::object();
     out.print_coloured_line({Cell("keyspace " + keyspace, Colour::kTitle), "  " + record.dump()});
@@ -346,36 +347,37 @@ Result<int> run_show(Context& context, const ShowOptions& options) {
   } else {
     out.print(tablets.table, json);
   }
-  return finish(context, topology);
+  return finish(target.console(), topology);
 }
 
 // ---- validate ----------------------------------------------------------------------------------
 
-Result<int> run_validate(Context& context, const NoOptions& options) {
+Result<int> run_validate(const Target& target, const NoOptions& options) {
   (void)options;
-  const auto topology = TRY(read_topology(context, {}));
-  std::vector<Finding> findings = validate_topology(context, topology);
+  const auto topology = TRY(read_topology(target, {}));
+  std::vector<Finding> findings = validate_topology(target, topology);
   // doctor and the UI report these keys together with the other abandoned locks.
   for (const Record& key : topology.permanent_locks) {
     findings.push_back({Finding::Severity::kWarning, key.path,
                         "this lock key has no lease, so it never expires, and can block Vitess",
                         how_to_break_lock("", key.path, key.stat.czxid)});
   }
-  print_findings(context.out(), findings);
-  if (context.reads_past() && any_trouble(findings)) {
-    context.out().note("this advice is for the past tree, but its commands change the present one");
+  print_findings(target.console(), findings);
+  if (target.reads_past() && any_trouble(findings)) {
+    target.console().note(
+        "this advice is for the past tree, but its commands change the present one");
   }
   const bool is_in_flux = !findings.empty() && !topology.locked.empty();
-  if (!any_trouble(findings) && !is_in_flux && context.out().format() == Format::kTable) {
+  if (!any_trouble(findings) && !is_in_flux && target.console().format() == Format::kTable) {
     size_t tablets = 0;
     for (const auto& [name, cell] : topology.cells) tablets += cell.tablets.size();
     if (topology.cells.empty() && topology.keyspaces.empty()) {
-      context.out().note("there are no cells and no keyspaces in " + topology.root +
-                         ": if the topology is elsewhere, give its path with --root");
+      target.console().note("there are no cells and no keyspaces in " + topology.root +
+                            ": if the topology is elsewhere, give its path with --root");
     }
-    context.out().print_line("nothing is wrong: " + std::to_string(topology.cells.size()) +
-                             " cells, " + std::to_string(topology.keyspaces.size()) +
-                             " keyspaces, " + std::to_string(tablets) + " tablets");
+    target.console().print_line("nothing is wrong: " + std::to_string(topology.cells.size()) +
+                                " cells, " + std::to_string(topology.keyspaces.size()) +
+                                " keyspaces, " + std::to_string(tablets) + " tablets");
   }
   return any_trouble(findings) ? kFound : kDone;
 }
@@ -387,32 +389,33 @@ std::vector<Command> topology_commands() {
       {"keyspaces", group::kTopology, "list the keyspaces", "",
        "topoctl keyspaces\n"
        "topoctl keyspaces -o json | jq '.[].shards'",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces)),
+       at_any_time(Reads::kTopology, reading(declare_nothing, run_keyspaces, Leniency::kGaps)),
        kWithoutCell},
       {"shards", group::kTopology, "list the shards and their primaries",
        "During a Reshard, SERVING names the tablet types whose queries go to a shard.\n"
        "With -o text, it only tells whether the shard takes writes.",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_keyspace, run_shards)),
+       at_any_time(Reads::kTopology, reading(declare_keyspace, run_shards, Leniency::kGaps)),
        kWithoutCell},
       {"tablets", group::kTopology, "list the tablets of all cells, or of --cell",
        "If a cell cannot be read, the others are still shown and the exit code is 3.",
        "topoctl tablets\n"
        "topoctl tablets --keyspace commerce --type replica\n"
        "topoctl --cell zone1 tablets -o json | jq -r '.[].record.hostname'",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_tablets, run_tablets))},
+       at_any_time(Reads::kTopology, reading(declare_tablets, run_tablets, Leniency::kGaps))},
       {"show", group::kTopology, "show the details of a keyspace or a shard", "",
        "topoctl show commerce\n"
        "topoctl show customer/-80 -o json",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_show, run_show)), kWithoutCell},
+       at_any_time(Reads::kTopology, reading(declare_show, run_show, Leniency::kGaps)),
+       kWithoutCell},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
        "Checks shards and their primaries, tablets, VSchemas, routing rules, cells and missing\n"
        "records, and compares each cell's SrvKeyspace and SrvVSchema with their sources. The exit\n"
        "code is 7 if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_validate)),
+       at_any_time(Reads::kTopology, reading(declare_nothing, run_validate, Leniency::kGaps)),
        kWithoutCell},
   };
 }

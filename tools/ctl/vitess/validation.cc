@@ -15,10 +15,10 @@ namespace {
 constexpr auto kSettleTime = std::chrono::seconds(1);
 
 // A lock excuses nothing once its holder is gone.
-void forget_dead_locks(Context& context, Topology& topology) {
-  const auto global = context.global();
+void forget_dead_locks(const Target& target, Topology& topology) {
+  const auto global = target.global();
   if (topology.locked.empty() || !global) return;
-  const Owners owners = find_owners(context, **global);
+  const Owners owners = find_owners(target, **global);
   std::erase_if(topology.locked, [&](const auto& lock) {
     return owners.state_of(lock.second) == OwnerState::kDisconnected ||
            !owners.trouble_of(lock.second).empty();
@@ -26,17 +26,17 @@ void forget_dead_locks(Context& context, Topology& topology) {
 }
 
 // Reads the topology again. Returns its current findings about the records of the `earlier` ones.
-std::vector<Finding> lasting_findings(Context& context, const Topology& topology,
+std::vector<Finding> lasting_findings(const Target& target, const Topology& topology,
                                       const std::vector<Finding>& earlier) {
   std::this_thread::sleep_for(kSettleTime);
   TopologyParts parts;
   for (const auto& [name, cell] : topology.cells) {
     if (!cell.unreadable.empty()) parts.down.insert(name);
   }
-  auto again = read_topology(context, parts);
+  auto again = read_topology(target, parts);
   if (!again) return earlier;
   for (const std::string& name : parts.down) again->cells[name] = topology.cells.at(name);
-  forget_dead_locks(context, *again);
+  forget_dead_locks(target, *again);
   std::set<std::string> suspects;
   for (const Finding& finding : earlier) suspects.insert(finding.where);
   std::vector<Finding> findings = check_topology(*again);
@@ -66,16 +66,16 @@ void check_registered_cells(const Topology& topology, std::vector<Finding>& find
 
 }  // namespace
 
-std::vector<Finding> validate_topology(Context& context, const Topology& topology) {
+std::vector<Finding> validate_topology(const Target& target, const Topology& topology) {
   std::vector<Finding> findings = check_topology(topology);
-  if (context.reads_past()) return findings;
+  if (target.reads_past()) return findings;
   if (any_trouble(findings) || (!findings.empty() && !topology.locked.empty())) {
-    findings = lasting_findings(context, topology, findings);
+    findings = lasting_findings(target, topology, findings);
   }
   check_registered_cells(topology, findings);
   for (const auto& [name, cell] : topology.cells) {
     if (!cell.unreadable.empty()) continue;
-    if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
+    if (auto found = check_members(target, name, cell)) findings.push_back(std::move(*found));
   }
   return findings;
 }

@@ -15,7 +15,7 @@ TEST(WrittenText, WhatWindowsSavesIsReadAsMeant) {
   const auto config =
       parse_config_file(std::string(kMark) + "default = a\r\n[a]\r\nservers=b:1", "f");
   ASSERT_TRUE(config) << config.error().what;
-  EXPECT_EQ(config->spheres.at("a").servers, "b:1");
+  EXPECT_EQ(config->contexts.at("a").servers, "b:1");
   const auto credentials = parse_auth_file(std::string(kMark) + "digest:ops:secret\r\n", "f");
   ASSERT_TRUE(credentials) << credentials.error().what;
   EXPECT_EQ(credentials->at(0).scheme, "digest");

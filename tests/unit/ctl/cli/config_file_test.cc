@@ -21,14 +21,14 @@ TEST(ConfigFile, NamesTopospheres) {
       "root = /t\n",
       "config");
   ASSERT_TRUE(config) << config.error().what;
-  EXPECT_EQ(config->default_sphere, "production");
-  EXPECT_EQ(config->spheres.at("production").servers, "a:2181,b:2181");
-  EXPECT_EQ(config->spheres.at("production").auth_file, "~/auth");
-  EXPECT_EQ(config->spheres.at("production").tls.ca, "ca.pem");
-  EXPECT_EQ(config->spheres.at("production").tls.certificate, "me.pem");
-  EXPECT_EQ(config->spheres.at("production").tls.key, "me.key");
-  EXPECT_EQ(config->spheres.at("test").root, "/t");
-  EXPECT_EQ(config->spheres.at("test").tls.ca, "");
+  EXPECT_EQ(config->default_context, "production");
+  EXPECT_EQ(config->contexts.at("production").servers, "a:2181,b:2181");
+  EXPECT_EQ(config->contexts.at("production").auth_file, "~/auth");
+  EXPECT_EQ(config->contexts.at("production").tls.ca, "ca.pem");
+  EXPECT_EQ(config->contexts.at("production").tls.certificate, "me.pem");
+  EXPECT_EQ(config->contexts.at("production").tls.key, "me.key");
+  EXPECT_EQ(config->contexts.at("test").root, "/t");
+  EXPECT_EQ(config->contexts.at("test").tls.ca, "");
 }
 
 TEST(ConfigFile, SaysInWhichLineItIsWrong) {

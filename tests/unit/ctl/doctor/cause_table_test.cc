@@ -8,7 +8,7 @@
 #include <string>
 
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/target.h"
 #include "tools/ctl/doctor/causes.h"
 
 namespace topod::ctl::doctor {
