@@ -267,7 +267,7 @@ groups:
       # Vitess gives up after 45 s, so its waits never reach TopodLockWait.
       - alert: TopodLockTimeouts
         expr: >
-          max by (ensemble, path) (topod_lock_longest_hold_seconds{path!~".*/elections(/.*)?"}) > 600
+          max by (ensemble, path) (topod_lock_longest_hold_seconds) > 600
           and sum by (ensemble, path) (increase(topod_lock_ends_total{end="given_up"}[10m])) > 0
         labels: {severity: ticket}
         annotations:

@@ -177,11 +177,13 @@ void add_locks_now(const std::vector<LockMetrics>& locks, MetricFamilies& famili
          "Clients currently waiting for a lock or an election. Reported by the leader.",
          [](const LockMetrics& lock) { return number(lock.waiters); });
   gauges("topod_lock_longest_wait_seconds",
-         "Longest current wait for a lock. Reported by the leader.",
+         "Longest current wait for a lock in or below a directory named locks. Reported by the "
+         "leader.",
          [](const LockMetrics& lock) { return static_cast<double>(lock.longest_wait_us) * 1e-6; });
-  gauges("topod_lock_longest_hold_seconds",
-         "Longest time that a currently held lock has been held. Reported by the leader.",
-         [](const LockMetrics& lock) { return static_cast<double>(lock.longest_hold_us) * 1e-6; });
+  gauges(
+      "topod_lock_longest_hold_seconds",
+      "Longest current hold of a lock in or below a directory named locks. Reported by the leader.",
+      [](const LockMetrics& lock) { return static_cast<double>(lock.longest_hold_us) * 1e-6; });
 }
 
 }  // namespace
@@ -258,7 +260,7 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   add_locks_now(view.locks, families);
   families.family("topod_lock_long_wait_seconds", MetricType::Gauge,
                   "The ten longest current lock waits of a minute or more, by the lock's full "
-                  "path, without elections. Reported by the leader.");
+                  "path, in or below a directory named locks. Reported by the leader.");
   for (const LockWait& wait : view.long_lock_waits) {
     families.add(static_cast<double>(wait.wait_us) * 1e-6, {{"path", wait.path}});
   }

@@ -29,7 +29,9 @@ class BoundedLabels {
     uint32_t users = 0;  // holders of the slot's index; it is not reused before they release it
   };
 
-  explicit BoundedLabels(size_t names_max) : names_max_(names_max) {
+  // A name can lose its slot once it has not been used for `idle_ms`.
+  explicit BoundedLabels(size_t names_max, int64_t idle_ms = kIdleMs)
+      : names_max_(names_max), idle_ms_(idle_ms) {
     slots_.push_back({std::string(kOtherName), {}, 0, 0});
   }
 
@@ -72,7 +74,7 @@ class BoundedLabels {
     looked_ms_ = now_ms;
     for (size_t place = 1; place < slots_.size(); ++place) {
       Slot& slot = slots_[place];
-      if (slot.users > 0 || now_ms - slot.used_ms < kIdleMs) continue;
+      if (slot.users > 0 || now_ms - slot.used_ms < idle_ms_) continue;
       slot.stats = {};
       index_.erase(index_.find(slot.name));
       slot.name = name;
@@ -83,6 +85,7 @@ class BoundedLabels {
   }
 
   size_t names_max_;
+  int64_t idle_ms_;
   std::vector<Slot> slots_;  // the first is "other"
   std::unordered_map<std::string, size_t, Hash, std::equal_to<>> index_;
   size_t last_ = kOther;

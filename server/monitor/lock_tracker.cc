@@ -1,12 +1,13 @@
 #include "server/monitor/lock_tracker.h"
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <iterator>
-#include <tuple>
 #include <utility>
 
 #include "proto/base/path_prefix.h"
+#include "proto/base/timestamp_name.h"
 #include "server/state/etcd/keys.h"
 
 namespace topod::monitor {
@@ -38,13 +39,40 @@ bool is_named_after(std::string_view name, int64_t lease) {
 
 bool is_contender(const state::Tree& tree, state::NodeSlot slot) {
   const state::NodeFields fields = tree.fields(slot);
-  if (fields.kind == state::NodeKind::kEphemeral &&
-      (is_sequential(tree.name(slot)) || is_named_after(tree.name(slot), fields.owner_or_ttl_ms))) {
-    return true;
+  if (fields.kind == state::NodeKind::kEphemeral) {
+    const std::string_view name = tree.name(slot);
+    if (is_sequential(name) && !ends_in_timestamp(name, fields.ctime_ms)) return true;
+    if (is_named_after(name, fields.owner_or_ttl_ms)) return true;
   }
   const state::NodeSlot queue = tree.parent(slot);
   return queue != state::kNoNode && tree.name(queue) == "locks" && tree.data(slot) &&
          state::is_vitess_lock_queue(tree.path(queue));
+}
+
+// Whether a lock recipe of Vitess, etcd, ZooKeeper, Curator or kazoo gives its contenders this
+// name.
+bool is_of_lock_recipe(std::string_view name) {
+  if (is_reader(name) ||
+      std::ranges::all_of(name, [](unsigned char c) { return std::isxdigit(c) != 0; })) {
+    return true;
+  }
+  const std::string_view prefix = name.substr(0, name.size() - kSequenceDigits);
+  return prefix.ends_with("lock-") || prefix.ends_with("write-") || prefix.ends_with("__lock__") ||
+         prefix.ends_with("__WRIT__");
+}
+
+// Vitess keeps the candidates of its elections in "elections/NAME/locks".
+bool is_real_lock(const std::string& queue, std::string_view contender) {
+  const std::string components = queue + "/";
+  return components.contains("/locks/") && !components.contains("/elections/") &&
+         is_of_lock_recipe(contender);
+}
+
+// Applications may have a queue for each user or order, so its own name is left out of the label,
+// unless that is the fixed name "locks".
+std::string_view label_of(std::string_view queue, int path_depth) {
+  const bool has_fixed_name = queue.ends_with("/locks");
+  return first_components(has_fixed_name ? queue : queue.substr(0, queue.rfind('/')), path_depth);
 }
 
 }  // namespace
@@ -109,11 +137,10 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
   Queue& queue = place->second;
   if (is_new) {
     const std::string path = tree.path(tree.parent(slot));
-    queue.label = labels_.place_of(first_components(path, path_depth_), now_us / 1000);
+    queue.label = labels_.place_of(label_of(path, path_depth_), now_us / 1000);
     labels_.hold(queue.label);
-    if (path.ends_with("/locks")) queue.use = Use::kLock;
-    if ((path + "/").find("/elections/") != std::string::npos) queue.use = Use::kElection;
     queue.is_vitess_lock = state::is_vitess_lock_queue(path);
+    queue.is_real_lock = queue.is_vitess_lock || is_real_lock(path, tree.name(slot));
   }
   parents_.emplace(id, directory);
   Contender contender;
@@ -189,7 +216,7 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
   };
   std::vector<std::pair<NodeId, admin::LockWait>> found;
   for (const auto& [directory, queue] : queues_) {
-    if (queue.use == Use::kElection) continue;
+    if (!queue.is_real_lock) continue;
     const auto& contenders = queue.contenders;
     const auto waiter = std::find_if(contenders.begin(), contenders.end(),
                                      [](const auto& one) { return !one.second.holds; });
@@ -202,9 +229,8 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
                         .holder = holder.session,
                         .hold_us = age_us(holder)});
   }
-  std::ranges::sort(found, {}, [&](const auto& one) {
-    return std::tuple(queues_.at(one.first).use, -one.second.wait_us, one.first);
-  });
+  std::ranges::sort(found, {},
+                    [&](const auto& one) { return std::pair(-one.second.wait_us, one.first); });
   std::vector<admin::LockWait> longest;
   for (auto& [directory, wait] : found) {
     if (longest.size() == count) break;
@@ -239,6 +265,7 @@ std::vector<LockTracker::Present> LockTracker::present(int64_t now_us) const {
     Present& here = all[queue.label];
     for (const auto& [id, contender] : queue.contenders) {
       ++(contender.holds ? here.holders : here.waiters);
+      if (!queue.is_real_lock) continue;
       int64_t& longest = contender.holds ? here.longest_hold_us : here.longest_wait_us;
       longest = std::max(longest, now_us - contender.since_us.value_or(restarted_us_));
     }

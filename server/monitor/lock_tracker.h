@@ -2,8 +2,11 @@
 // directories of sequential ephemeral znodes, in which the oldest znode holds the lock (for a
 // shared lock, all that are older than the first exclusive one). So every sequential ephemeral
 // znode counts as a contender, as does every znode that is named after its lease, as in etcd's
-// recipes. Members of a group that use such names appear to wait forever. In the queue of a Vitess
-// lock, every key counts, even a permanent one.
+// recipes. In the queue of a Vitess lock, every key counts, even a permanent one.
+//
+// The standbys of an election and the members of a group wait for as long as all is well, and some
+// elections use the names of a lock recipe. Current waits and holds are therefore reported only for
+// a *real lock*: the queue of a lock recipe in or below a directory `locks`.
 //
 // Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once
@@ -33,20 +36,24 @@ class LockTracker {
     uint64_t lost = 0;      // with the holder's session
     uint64_t given_up = 0;  // before it was held
   };
-  // Current numbers, and the longest current wait and hold.
+  // Current numbers, and the longest current wait and hold of real locks.
   struct Present {
     uint64_t holders = 0;
     uint64_t waiters = 0;
     int64_t longest_wait_us = 0;
     int64_t longest_hold_us = 0;
   };
-  static constexpr size_t kPrefixesMax = 100;
+  // A label has over 50 series, so there are few labels, and they rarely change.
+  static constexpr size_t kPrefixesMax = 16;
+  static constexpr int64_t kPrefixIdleMs = 86'400'000;
   // Contenders followed at the same time; further ones are only counted.
   static constexpr size_t kContendersMax = 16'384;
 
   // `path_depth`: leading components of a queue's path that form its label; at least 1.
   explicit LockTracker(int path_depth, size_t contenders_max = kContendersMax)
-      : path_depth_(path_depth), contenders_max_(contenders_max), labels_(kPrefixesMax) {}
+      : path_depth_(path_depth),
+        contenders_max_(contenders_max),
+        labels_(kPrefixesMax, kPrefixIdleMs) {}
 
   // The state was replaced: reads all of it. Since when its contenders wait is unknown and not
   // counted; for what is present, their time begins now.
@@ -59,9 +66,7 @@ class LockTracker {
   [[nodiscard]] const BoundedLabels<Stats>& labels() const { return labels_; }
   // Indexed like the slots of `labels`.
   [[nodiscard]] std::vector<Present> present(int64_t now_us) const;
-  // Up to `count` locks whose first waiter has waited for `min_us` or more, the longest wait first.
-  // Candidates of an election wait as long as all is well. So Vitess's elections are left out, and
-  // queues that may be elections come after those that are known to be locks.
+  // Up to `count` real locks whose first waiter has waited for `min_us` or more, longest first.
   [[nodiscard]] std::vector<admin::LockWait> longest_waits(const state::Tree& tree, size_t count,
                                                            int64_t min_us, int64_t now_us) const;
   // A contender that has a lease, or that is permanent and has the lease 0.
@@ -84,12 +89,10 @@ class LockTracker {
     int64_t created_ms = 0;
     std::optional<int64_t> since_us;  // start of the wait or hold; none: before this server watched
   };
-  // As far as the path tells: Vitess and topoctl name the directory of a lock "locks".
-  enum class Use : uint8_t { kLock, kUnknown, kElection };
   struct Queue {
     std::map<NodeId, Contender> contenders;  // ids ascend as sequence numbers do
     size_t label = 0;
-    Use use = Use::kUnknown;
+    bool is_real_lock = false;
     bool is_vitess_lock = false;
   };
 

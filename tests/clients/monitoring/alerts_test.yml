@@ -246,7 +246,7 @@ tests:
       - {series: 'topod_lock_ends_total{ensemble="e",path="/dead",end="given_up"}', values: 0+1x10}
       - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/live"}', values: 600+60x10}
       - {series: 'topod_lock_ends_total{ensemble="e",path="/live",end="given_up"}', values: 3x10}
-      - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/elections"}', values: 600+60x10}
+      - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/elections"}', values: 0x10}
       - {series: 'topod_lock_ends_total{ensemble="e",path="/elections",end="given_up"}', values: 0+1x10}
     alert_rule_test:
       - eval_time: 2m

@@ -4,6 +4,7 @@
 
 #include <sstream>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -30,9 +31,14 @@ class LockTrackerTest : public testing::Test {
     watch_.changed(driver_.state, driver_.state.changes, counts_, now_us_);
     driver_.state.changes.clear();
   }
-  std::string contend(const std::string& prefix) {
-    EXPECT_EQ(driver_.write(state::create("/l/q/" + prefix, "", {.flags = kEphemeralSequential})),
-              ErrorCode::kOk);
+  std::string contend(const std::string& prefix, const std::string& queue = "/l/locks") {
+    for (size_t end = 0; end != std::string::npos;) {
+      end = queue.find('/', end + 1);
+      static_cast<void>(driver_.write(state::create(queue.substr(0, end))));
+    }
+    EXPECT_EQ(
+        driver_.write(state::create(queue + "/" + prefix, "", {.flags = kEphemeralSequential})),
+        ErrorCode::kOk);
     look();
     return driver_.created_path();
   }
@@ -45,6 +51,14 @@ class LockTrackerTest : public testing::Test {
       if (slot.name == "/l") return slot.stats;
     }
     return {};
+  }
+  std::vector<std::string> labels() const {
+    std::vector<std::string> names;
+    for (const auto& slot : watch_.labels().slots()) names.push_back(slot.name);
+    return names;
+  }
+  std::vector<admin::LockWait> longest(size_t count, int64_t min_us) const {
+    return watch_.longest_waits(driver_.state.tree, count, min_us, now_us_);
   }
   LockTracker::Present present() const {
     const std::vector<LockTracker::Present> all = watch_.present(now_us_);
@@ -64,28 +78,77 @@ class LockTrackerTest : public testing::Test {
   int64_t now_us_ = 100 * kSecond;
 };
 
-TEST_F(LockTrackerTest, LongestWaitsHaveFullPathsWithKnownLocksFirstAndNoElections) {
-  for (const std::string directory : {"/elections", "/l/q", "/l/locks"}) {
-    static_cast<void>(driver_.write(state::create(directory)));
+TEST_F(LockTrackerTest, LongestWaitsHaveFullPathsAndTheLongestComesFirst) {
+  for (const std::string queue : {"/l/locks/older", "/l/shop/locks"}) {
     for (int i = 0; i < 3; ++i) {
-      const std::string prefix = directory + "/lock-";
-      ASSERT_EQ(driver_.write(state::create(prefix, "", {.flags = kEphemeralSequential})),
-                ErrorCode::kOk);
-      look();
+      contend("lock-", queue);
       now_us_ += kSecond;
     }
   }
-  const auto longest = [&](size_t count, int64_t min_us) {
-    return watch_.longest_waits(driver_.state.tree, count, min_us, now_us_);
-  };
   const std::vector<admin::LockWait> waits = longest(10, kSecond);
   ASSERT_EQ(waits.size(), 2U);
-  EXPECT_EQ(waits[0].path, "/l/locks");
-  EXPECT_EQ(waits[0].wait_us, 2 * kSecond);
-  EXPECT_EQ(waits[0].hold_us, 3 * kSecond);
-  EXPECT_EQ(waits[0].waiters, 2U);
+  EXPECT_EQ(waits[0].path, "/l/locks/older");
+  EXPECT_EQ(waits[1].path, "/l/shop/locks");
+  EXPECT_EQ(waits[1].wait_us, 2 * kSecond);
+  EXPECT_EQ(waits[1].hold_us, 3 * kSecond);
+  EXPECT_EQ(waits[1].waiters, 2U);
   EXPECT_EQ(longest(1, kSecond).size(), 1U);
-  EXPECT_EQ(longest(1, 3 * kSecond).at(0).path, "/l/q");
+  EXPECT_EQ(longest(10, 3 * kSecond).size(), 1U);
+}
+
+TEST_F(LockTrackerTest, OnlyARealLockHasALongWaitOrHold) {
+  const std::vector<std::tuple<std::string, std::string, bool>> queues = {
+      {"/vitess/global/keyspaces/shop/locks", "", true},
+      {"/vitess/global/keyspaces/elections/locks", "", true},
+      {"/jobs/locks", "", true},
+      {"/locks/user1", "_c_0a1b-lock-", true},
+      {"/app/locks/orders/7", "0a1b__lock__", true},
+      {"/locks/table", "_c_0a1b-__WRIT__", true},
+      {"/vitess/global/elections/vtorc/locks", "", false},
+      {"/druid/coordinator/_COORDINATOR", "_c_0a1b-latch-", false},
+      {"/locks/leader", "_c_0a1b-latch-", false},
+      {"/locks/semaphore/leases", "_c_0a1b-lease-", false},
+      {"/app/selector", "_c_0a1b-lock-", false},
+      {"/app/blocks", "0a1b__lock__", false},
+      {"/solr/overseer_elect/election", "70-solr:8983_solr-n_", false},
+      {"/hiveserver2", "serverUri=hive:10000;sequence=", false},
+      {"/counters/producer-name", "-", false}};
+  for (const auto& [queue, prefix, is_real] : queues) {
+    const std::string first = contend(prefix, queue);
+    const std::string second = contend(prefix, queue);
+    now_us_ += kSecond;
+    EXPECT_EQ(present().waiters, 1U) << queue;
+    EXPECT_EQ(longest(10, kSecond).size(), is_real ? 1U : 0U) << queue;
+    EXPECT_EQ(present().longest_wait_us, is_real ? kSecond : 0) << queue;
+    EXPECT_EQ(present().longest_hold_us, is_real ? kSecond : 0) << queue;
+    leave(first);
+    leave(second);
+  }
+}
+
+TEST_F(LockTrackerTest, TheLocksOfOneDirectoryShareALabel) {
+  watch_ = LockTracker(3);
+  for (const std::string queue : {"/locks/user1", "/locks/user2", "/shop/locks", "/a/b/c/d/e"}) {
+    leave(contend("lock-", queue));
+  }
+  EXPECT_THAT(labels(), testing::ElementsAre("other", "/locks", "/shop/locks", "/a/b/c"));
+}
+
+TEST_F(LockTrackerTest, AStreamOfNewPathsAddsNoLabelsForADay) {
+  watch_ = LockTracker(3);
+  const auto lock_for_user = [&](size_t user) {
+    leave(contend("lock-", "/users/" + std::to_string(user) + "/locks"));
+  };
+  for (size_t user = 0; user < LockTracker::kPrefixesMax; ++user) lock_for_user(user);
+  const std::vector<std::string> before = labels();
+  for (size_t hour = 1; hour < 24; ++hour) {
+    now_us_ += 3'600 * kSecond;
+    lock_for_user(100 + hour);
+  }
+  EXPECT_EQ(labels(), before);
+  now_us_ += 3'600 * kSecond;
+  lock_for_user(200);
+  EXPECT_THAT(labels(), testing::Contains("/users/200/locks"));
 }
 
 TEST_F(LockTrackerTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/timestamp_name.h"
 #include "server/state/etcd/keys.h"
 #include "tools/client/core/queue.h"
 #include "tools/ctl/base/text.h"
@@ -120,7 +121,9 @@ const char* name_of(Queue::Kind kind) {
 std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
   std::map<std::string, std::vector<const Znode*>> by_queue;
   for (const Znode& znode : znodes) {
-    if (znode.stat.ephemeral_owner != 0 || is_vitess_lock_key(znode))
+    const bool may_contend =
+        znode.stat.ephemeral_owner != 0 && !ends_in_timestamp(znode.path, znode.stat.ctime_ms);
+    if (may_contend || is_vitess_lock_key(znode))
       by_queue[std::string(parent_of(znode.path))].push_back(&znode);
   }
   std::vector<Queue> queues;

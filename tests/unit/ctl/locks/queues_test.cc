@@ -31,6 +31,16 @@ TEST(Queues, OfVitessAreKnownByTheDirectoryThatIsLocked) {
   EXPECT_EQ(queues[0].waiters[0].session, 7);
 }
 
+TEST(Queues, DoNotIncludeNamesThatEndInTheirStartTime) {
+  const auto queues_of = [](const std::string& first, const std::string& second) {
+    std::vector<Znode> znodes = {contender(first, "", 1), contender(second, "", 2)};
+    for (Znode& znode : znodes) znode.stat.ctime_ms = 1'790'000'030'000;
+    return find_queues(znodes).size();
+  };
+  EXPECT_EQ(queues_of("/hbase/rs/a,16020,1790000000001", "/hbase/rs/b,16020,1790000000002"), 0U);
+  EXPECT_EQ(queues_of("/q/10.0.0.1230000000001", "/q/10.0.0.1240000000002"), 1U);
+}
+
 TEST(Queues, OfElectionsNameTheLeader) {
   const auto queues = find_queues({contender("/g/elections/vtctld/0000000001", "host:1", 1)});
   ASSERT_EQ(queues.size(), 1U);
