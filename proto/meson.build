@@ -34,6 +34,7 @@ proto_lib = static_library('proto',
   'base/encoding.cc',
   'base/escape.cc',
   'base/local_socket.cc',
+  'base/log_format.cc',
   'base/subjects.cc',
   'base/text.cc',
   'base/worker.cc',
@@ -41,7 +42,7 @@ proto_lib = static_library('proto',
   include_directories : root_include,
   dependencies : expected_dep,
   # Where their number is a multiple of it, Meson wants one object too many for the client's archive.
-  override_options : 'unity_size=16')
+  override_options : 'unity_size=32')
 proto_dep = declare_dependency(
   link_with : proto_lib,
   include_directories : root_include,

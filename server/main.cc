@@ -95,8 +95,14 @@ int fail(const topod::Error& error) {
 }
 
 int report_errors(const std::vector<topod::config::ConfigError>& errors) {
+  topod::system::start_logging(topod::system::LogLevel::kError);
   for (const auto& error : errors) {
-    std::fprintf(stderr, "%s\n", topod::escaped(topod::config::to_string(error)).c_str());
+    const std::string text = topod::config::to_string(error);
+    if (topod::current_log_format() == topod::LogFormat::kJson) {
+      topod::system::log_error("config", text);
+    } else {
+      std::fprintf(stderr, "%s\n", topod::escaped(text).c_str());
+    }
   }
   return topod::config::kExitBadConfig;
 }
@@ -144,11 +150,15 @@ int main(int count, char** arguments) {
                line.error().code == 0 ? stdout : stderr);
     return line.error().code;
   }
+  const auto loaded = topod::config::load_config(line->config_file, line->overrides, line->options);
+  if (line->task == CommandLine::Task::kServe && line->config_file) {
+    topod::set_log_format(loaded ? loaded->config.log_format
+                                 : topod::config::log_format_in(*line->config_file));
+  }
   if (const auto library = topod::storage::lmdb::check_library(); !library) {
-    std::fprintf(stderr, "topod: %s\n", library.error().text().c_str());
+    topod::print_error("topod", library.error().text());
     return kExitFailed;
   }
-  const auto loaded = topod::config::load_config(line->config_file, line->overrides, line->options);
   if (!loaded) return report_errors(loaded.error());
   topod::system::handle_bus_errors(loaded->config.data_dir);
   if (line->task == CommandLine::Task::kVerify) return verify(loaded->config);

@@ -1,15 +1,19 @@
 #include "proto/base/check.h"
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
+
+#include "proto/base/log_format.h"
 
 namespace topod {
 
 void check_failed(const char* condition, const char* file, int line, const char* explanation) {
-  // stdio only: the logger may be what is broken.
-  std::fprintf(stderr, "topod: broken invariant: %s at %s:%d %s\n", condition, file, line,
-               explanation);
-  std::fflush(stderr);
+  // The logger and the heap are not used, because they may be what is broken.
+  std::array<char, 2048> message{};
+  std::snprintf(message.data(), message.size(), "broken invariant: %s at %s:%d %s", condition, file,
+                line, explanation);
+  print_error("topod", message.data());
   std::abort();
 }
 

@@ -507,4 +507,15 @@ LoadResult load_config(const std::optional<std::string>& file, const Overrides& 
   return result;
 }
 
+LogFormat log_format_in(const std::string& file) {
+  const auto properties =
+      parse_properties(read_small_file(file).and_then(decoded_text).value_or(""));
+  if (!properties) return LogFormat::kText;
+  Config config;
+  for (const Property& property : *properties) {
+    if (without_prefix(property.key) == "logFormat") log_format(property.value, config);
+  }
+  return config.log_format;
+}
+
 }  // namespace topod::config

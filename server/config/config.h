@@ -155,6 +155,7 @@ struct Config : ConnectionLimits {
   std::vector<std::string> four_letter_words = {"srvr", "stat", "ruok", "isro", "envi", "mntr",
                                                 "conf", "wchs", "dirs", "cons", "hash", "past"};
   system::LogLevel log_level = system::LogLevel::kInfo;
+  LogFormat log_format = LogFormat::kText;
   // Port of the metrics for Prometheus; 0: the kernel picks one; -1: not served.
   int32_t metrics_port = -1;
   std::string metrics_address{kAnyIpv4Address};
@@ -266,5 +267,8 @@ using ReadFile = std::function<tl::expected<std::string, std::string>(const std:
 // Without a file everything comes from the command line and the defaults.
 [[nodiscard]] LoadResult load_config(const std::optional<std::string>& file,
                                      const Overrides& overrides, const ConfigOptions& options);
+
+// The `logFormat` of a file that does not load, in which its errors are to be logged.
+[[nodiscard]] LogFormat log_format_in(const std::string& file);
 
 }  // namespace topod::config

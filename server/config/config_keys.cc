@@ -138,6 +138,7 @@ constexpr AppliedKey kAppliedKeys[] = {
     // ---- administration
     {"4lw.commands.whitelist", four_letter_words, kShared, live<&Config::four_letter_words>},
     {"logLevel", log_level, kPerMachine, live<&Config::log_level>},
+    {"logFormat", log_format, kPerMachine},
     {"metricsProvider.className", metrics_provider, kShared, kRestart, doubt_about_provider},
     {"metricsProvider.httpPort", number<&Config::metrics_port, 0, 65535>, kPerMachine},
     {"metricsProvider.httpHost", address<&Config::metrics_address>, kPerMachine},

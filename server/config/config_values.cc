@@ -189,6 +189,13 @@ Expected admin_server(std::string_view value, Config& config) {
   return std::nullopt;
 }
 
+Expected log_format(std::string_view value, Config& config) {
+  const std::string word = lower_case(value);
+  if (word != "text" && word != "json") return "text or json";
+  config.log_format = word == "json" ? LogFormat::kJson : LogFormat::kText;
+  return std::nullopt;
+}
+
 Expected log_level(std::string_view value, Config& config) {
   const std::optional<system::LogLevel> level = system::parse_log_level(lower_case(value));
   if (!level) return "one of trace, debug, info, warn, error";

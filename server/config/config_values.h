@@ -127,6 +127,7 @@ Expected advertised_client(std::string_view value, Config& config);
 // A Java class: that for Prometheus stands for ours, every other opens no port.
 Expected metrics_provider(std::string_view value, Config& config);
 Expected admin_server(std::string_view value, Config& config);
+Expected log_format(std::string_view value, Config& config);
 Expected log_level(std::string_view value, Config& config);
 // One more user of SASL who is super.
 Expected sasl_super(std::string_view value, Config& config);

@@ -11,7 +11,8 @@
 #include <climits>
 #include <csignal>
 #include <cstdint>
-#include <string_view>
+
+#include "proto/base/log_format.h"
 
 namespace topod::system {
 
@@ -28,10 +29,6 @@ uintptr_t memory_page_bytes = 0;
 std::atomic<int> waiting_threads = 0;
 std::atomic<bool> has_reported_waiting = false;
 std::atomic<bool> server_stops = false;
-
-void print_in_handler(std::string_view text) {
-  [[maybe_unused]] const auto written = write(STDERR_FILENO, text.data(), text.size());
-}
 
 bool watched_disk_is_full() {
   struct statfs disk{};
@@ -54,11 +51,10 @@ bool wait_until_writable(void* address) {
     if (!watched_disk_is_full()) {
       ++failures;
     } else if (server_stops) {
-      print_in_handler("topod: stopped on a full disk; the next start replays the log\n");
+      print_error("topod", "stopped on a full disk; the next start replays the log");
       _exit(0);
     } else if (!has_reported_waiting.exchange(true)) {
-      print_in_handler(
-          "topod: the on-disk database cannot be written until the disk has free space\n");
+      print_error("topod", "the on-disk database cannot be written until the disk has free space");
     }
     poll(nullptr, 0, kRetryPageMs);
     code = make_writable(address);
@@ -70,9 +66,8 @@ bool wait_until_writable(void* address) {
 void on_bus_error(int number, siginfo_t* info, void* /*context*/) {
   const int saved_errno = errno;
   if (info->si_code != BUS_ADRERR || !wait_until_writable(info->si_addr)) {
-    print_in_handler(
-        "topod: fatal error: the disk of the on-disk database cannot be read or written "
-        "(SIGBUS)\n");
+    print_error("topod",
+                "fatal error: the disk of the on-disk database cannot be read or written (SIGBUS)");
     std::signal(number, SIG_DFL);
     std::raise(number);  // ends the process when the handler returns
   }

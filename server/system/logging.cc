@@ -7,13 +7,19 @@
 #include <spdlog/sinks/ostream_sink.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <climits>
+#include <cmath>
 #include <memory>
 #include <mutex>
+#include <ranges>
 #include <shared_mutex>
 #include <utility>
 #include <vector>
+
+#include <nlohmann/json.hpp>
 
 #include "proto/base/escape.h"
 
@@ -21,6 +27,11 @@ namespace topod::system {
 namespace {
 
 constexpr int64_t kSecondMs = 1'000;
+// A pipe takes PIPE_BUF bytes at once. They include the time, and the line about dropped lines.
+constexpr size_t kJsonLineBytesMax = PIPE_BUF - 256;
+constexpr std::array<std::string_view, 4> kJsonKeys = {"time", "level", "component", "message"};
+// A field with one of those keys gets this prefix.
+constexpr std::string_view kJsonFieldPrefix = "fields.";
 
 // What a value may consist of to stand unquoted.
 bool is_plain(char c) { return c > ' ' && c < 0x7f && c != '"' && c != '=' && c != '\\'; }
@@ -44,6 +55,56 @@ void append_value(std::string& line, std::string_view value) {
     }
   }
   line += '"';
+}
+
+// Invalid UTF-8 is replaced, and a longer text ends in "...".
+std::string json_string(std::string_view text, size_t bytes_max) {
+  const nlohmann::json value =
+      text.size() > bytes_max ? std::string(text.substr(0, bytes_max)) + "..." : std::string(text);
+  return escaped_json(value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+}
+
+// The members of a JSON line after its time. The longest values are cut until the line fits.
+std::string json_members(LogLevel level, std::string_view part, std::string_view sentence,
+                         LogFields fields) {
+  for (size_t value_max = kJsonLineBytesMax;; value_max = value_max * 3 / 4) {
+    std::string members = fmt::format(R"("level":"{}","component":"{}","message":{})",
+                                      name_of(level), part, json_string(sentence, value_max));
+    for (const LogField& field : fields) {
+      members += fmt::format(
+          R"(,"{}{}":{})", std::ranges::contains(kJsonKeys, field.key) ? kJsonFieldPrefix : "",
+          field.key, field.is_text ? json_string(field.value, value_max) : field.value);
+    }
+    if (members.size() <= kJsonLineBytesMax || value_max == 0) return members;
+  }
+}
+
+// What follows the time in a line of the current format.
+std::string line_body(LogLevel level, std::string_view part, std::string_view sentence,
+                      LogFields fields) {
+  return current_log_format() == LogFormat::kJson ? json_members(level, part, sentence, fields)
+                                                  : log_line(level, part, sentence, fields);
+}
+
+std::string line_as_text(std::string_view line) {
+  const auto json = nlohmann::ordered_json::parse(line, nullptr, false);
+  if (!std::ranges::all_of(kJsonKeys, [&](auto key) { return json.contains(key); })) {
+    return std::string(line);
+  }
+  const auto plain = [](const nlohmann::ordered_json& value) {
+    return value.is_string() ? value.get<std::string>() : value.dump();
+  };
+  const std::string part = plain(json["component"]);
+  std::string text = part + ": " + plain(json["message"]);
+  // These lines come from `print_error`.
+  if (part == "topod" || part == "topoctl") return text;
+  text = fmt::format("{} {:<5} {}", plain(json["time"]), plain(json["level"]), text);
+  for (const auto& [key, value] : json.items()) {
+    if (std::ranges::contains(kJsonKeys, key)) continue;
+    text += ' ' + key.substr(key.starts_with(kJsonFieldPrefix) ? kJsonFieldPrefix.size() : 0) + '=';
+    append_value(text, plain(value));
+  }
+  return text;
 }
 
 spdlog::level::level_enum to_spdlog(LogLevel level) {
@@ -72,8 +133,8 @@ class StandardError final : public spdlog::sinks::base_sink<std::mutex> {
     spdlog::memory_buf_t lines;
     if (left_out_ > 0) {
       const std::string summary =
-          log_line(LogLevel::kWarn, "log", "dropped log lines because the log buffer was full",
-                   {{"lines", std::exchange(left_out_, 0)}});
+          line_body(LogLevel::kWarn, "log", "dropped log lines because the log buffer was full",
+                    {{"lines", std::exchange(left_out_, 0)}});
       spdlog::details::log_msg told = message;
       told.payload = summary;
       formatter_->format(told, lines);
@@ -108,7 +169,7 @@ LogReader* current_reader = nullptr;
 }  // namespace
 
 LogField::LogField(std::string_view name, double number)
-    : key(name), value(fmt::format("{:.3f}", number)), is_text(false) {}
+    : key(name), value(fmt::format("{:.3f}", number)), is_text(!std::isfinite(number)) {}
 
 std::string_view name_of(LogLevel level) {
   switch (level) {
@@ -138,7 +199,10 @@ void start_logging(LogLevel level, std::ostream* out) {
   else
     sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(*out, true);
   auto logger = std::make_unique<spdlog::logger>("topod", std::move(sink));
-  logger->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %v", spdlog::pattern_time_type::utc);
+  const bool is_json = current_log_format() == LogFormat::kJson;
+  logger->set_pattern(
+      is_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ",%v})" : "%Y-%m-%dT%H:%M:%S.%eZ %v",
+      spdlog::pattern_time_type::utc);
   logger->set_level(to_spdlog(level));
   static auto& all = *new std::vector<std::unique_ptr<spdlog::logger>>;
   current_logger.store(logger.get(), std::memory_order_release);
@@ -170,6 +234,15 @@ std::string log_line(LogLevel level, std::string_view part, std::string_view sen
   return escaped_lines(line);
 }
 
+std::string log_as_text(std::string_view log) {
+  std::string text;
+  for (const auto line : std::views::split(log, '\n')) {
+    text += line_as_text(std::string_view(line)) + '\n';
+  }
+  if (!text.empty()) text.pop_back();
+  return text;
+}
+
 void set_log_reader(LogReader* reader) {
   const std::lock_guard lock(reader_mutex);
   current_reader = reader;
@@ -193,7 +266,7 @@ void log_of_client(LogLevel level, std::string_view part, std::string_view sente
                    LogFields fields) {
   if (!is_logged(level)) return;
   spdlog::logger* logger = current_logger.load(std::memory_order_acquire);
-  logger->log(to_spdlog(level), spdlog::string_view_t(log_line(level, part, sentence, fields)));
+  logger->log(to_spdlog(level), spdlog::string_view_t(line_body(level, part, sentence, fields)));
 }
 
 void RateLimitedLog::log(int64_t now_ms, LogLevel level, std::string_view sentence,

@@ -3,7 +3,9 @@
 //   2026-08-01T12:00:00.123Z info  client: refused connect reason=limit peer=10.0.0.7:40312
 //
 // with a time in UTC, a level, the component, a fixed sentence, and fields. Values that could break
-// the line or look like another field are quoted and escaped, because clients choose them.
+// the line or look like another field are quoted and escaped, because clients choose them. After
+// `set_log_format(LogFormat::kJson)`, each line is a JSON object with the keys time, level,
+// component and message, followed by the fields.
 //
 // Safe from any thread once `start_logging` has returned; before, lines are dropped. Never fails
 // for the caller, nor waits for whoever reads the log. Secrets have a type that prints as ***
@@ -18,6 +20,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/base/log_format.h"
 #include "proto/limits.h"
 
 namespace topod::system {
@@ -99,7 +102,7 @@ void set_log_reader(LogReader* reader);
 [[nodiscard]] std::string hex(int64_t number);
 
 // From now on lines of this level and above are written to `out`, or to standard error if it is
-// null. `out` must outlive all logging. May be called again.
+// null. `out` must outlive all logging. May be called again, and must be if the format changes.
 void start_logging(LogLevel level, std::ostream* out = nullptr);
 // Of the logging that has started.
 void set_log_level(LogLevel level);
@@ -125,6 +128,10 @@ inline void log_error(std::string_view part, std::string_view sentence, LogField
 // The line without time: "info  client: refused connect peer=10.0.0.7:40312".
 [[nodiscard]] std::string log_line(LogLevel level, std::string_view part, std::string_view sentence,
                                    LogFields fields);
+
+// Rewrites the JSON lines of a log in the text format, so that its readers need only one parser.
+// Other lines stay as they are.
+[[nodiscard]] std::string log_as_text(std::string_view log);
 
 // For events that clients can cause at will: writes a limited number of lines per second, then one
 // line with the number of those left out. Used by one thread; times are monotonic milliseconds.

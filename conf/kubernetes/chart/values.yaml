@@ -11,8 +11,8 @@ forceUpgrade: false
 # The longest time for which a deleted pod keeps running while the quorum needs it. It must be far
 # below the terminationGracePeriod of a Karpenter NodePool, which otherwise ignores the disruption budget.
 terminationGracePeriodSeconds: 600
-# Further lines of topod.cfg, such as {historyDays: 7}. A change causes a rolling restart. topod checks
-# them when the first pod restarts, and an invalid value stops the rollout there.
+# Further lines of topod.cfg, such as {historyDays: 7, logFormat: json}. A change causes a rolling
+# restart. topod checks them when the first pod restarts, and an invalid value stops the rollout there.
 settings: {}
 
 image:

@@ -7,9 +7,18 @@
 
 #include <algorithm>
 #include <array>
+#include <climits>
+#include <cmath>
 #include <sstream>
+#include <stdexcept>
+#include <thread>
 
+#include <nlohmann/json.hpp>
+
+#include "proto/base/check.h"
+#include "proto/base/escape.h"
 #include "server/config/secret.h"
+#include "server/system/crash_trace.h"
 
 namespace topod::system {
 namespace {
@@ -163,6 +172,112 @@ TEST_F(PipedLog, ALineOfAnyLengthIsOneLine) {
   const std::string line = read_all();
   EXPECT_THAT(line, HasSubstr("client: long path=xxx"));
   EXPECT_TRUE(line.ends_with("xxx...\n"));
+}
+
+class JsonLog : public PipedLog {
+ protected:
+  static constexpr std::string_view kTime =
+      "[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\\.[0-9]{3}Z";
+
+  JsonLog() { use(LogFormat::kJson); }
+  ~JsonLog() override { set_log_format(LogFormat::kText); }
+
+  static void use(LogFormat format) {
+    set_log_format(format);
+    start_logging(LogLevel::kInfo);
+  }
+  [[nodiscard]] std::vector<nlohmann::ordered_json> read_lines() const {
+    std::vector<nlohmann::ordered_json> lines;
+    std::istringstream in(read_all());
+    for (std::string line; std::getline(in, line);) {
+      EXPECT_EQ(escaped(line), line);
+      lines.push_back(nlohmann::ordered_json::parse(line));
+      EXPECT_THAT(lines.back()["time"].get<std::string>(), MatchesRegex(std::string(kTime)));
+      lines.back().erase("time");
+    }
+    return lines;
+  }
+};
+
+TEST_F(JsonLog, FieldsKeepTheirTypesAndHideNoKeyOfTheLine) {
+  log_warn("log", "slow flush",
+           {{"ms", 12}, {"tls", true}, {"id", "7"}, {"part", 0.5}, {"rate", NAN}, {"level", 3}});
+  EXPECT_EQ(read_lines().at(0).dump(),
+            R"({"level":"warn","component":"log","message":"slow flush","ms":12,"tls":true,)"
+            R"("id":"7","part":0.5,"rate":"nan","fields.level":3})");
+}
+
+TEST_F(JsonLog, AnyBytesGiveOneValidLine) {
+  std::string bytes = "ü\xe2\x80\xa8";
+  for (int byte = 0; byte < 256; ++byte) bytes += static_cast<char>(byte);
+  log_info("client", bytes, {{"path", bytes}});
+  const auto lines = read_lines();
+  ASSERT_EQ(lines.size(), 1U);
+  constexpr size_t kValidBytes = 5 + 128;
+  EXPECT_THAT(lines[0]["path"].get<std::string>(),
+              testing::StartsWith(bytes.substr(0, kValidBytes) + "\xef\xbf\xbd"));
+  EXPECT_EQ(lines[0]["message"], lines[0]["path"]);
+}
+
+TEST_F(JsonLog, ALongLineLosesOnlyTheEndsOfItsLongValues) {
+  log_info("client", "long",
+           {{"path", std::string(100'000, '\x01')}, {"user", std::string(9'000, 'x')}, {"n", 1}});
+  const auto line = read_lines().at(0);
+  EXPECT_THAT(line["user"].get<std::string>(), testing::EndsWith("xxx..."));
+  EXPECT_EQ(line["message"], "long");
+  EXPECT_EQ(line["n"], 1);
+}
+
+TEST_F(JsonLog, DroppedLinesAreCountedAheadOfALineOfAnyLength) {
+  constexpr size_t kLines = 2'000;
+  for (size_t i = 0; i < kLines; ++i) log_info("loop", "one of many");
+  const size_t written = read_lines().size();
+  // The line is as long as it may be.
+  log_info("loop", std::string(PIPE_BUF - 256 - 46, 'x'));
+  const auto lines = read_lines();
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_EQ(lines[0]["lines"], kLines - written);
+  EXPECT_THAT(lines[1]["message"].get<std::string>(), testing::EndsWith("xxx"));
+}
+
+TEST_F(JsonLog, AnErrorThatBypassesTheLoggerHasTheSameKeys) {
+  print_error("topod", "a \"b\"\\\n\t");
+  EXPECT_EQ(read_lines().at(0).dump(),
+            R"({"level":"error","component":"topod","message":"a \"b\"\\\n\t"})");
+  std::string long_text;
+  while (long_text.size() < 20'000) long_text += "€";
+  print_error("topod", long_text);
+  EXPECT_THAT(read_lines().at(0)["message"].get<std::string>(), testing::EndsWith("€€"));
+}
+
+TEST_F(JsonLog, ItConvertsToWhatTheTextLogWouldHave) {
+  const auto logged = [&](LogFormat format) {
+    use(format);
+    log_info("start", "failed", {{"why", "a \"b\"\n"}, {"level", 3}, {"tls", false}});
+    print_error("topoctl", "cannot listen");
+    return read_all();
+  };
+  const std::string text = logged(LogFormat::kText);
+  const size_t time_bytes = text.find(' ');
+  EXPECT_EQ(log_as_text(logged(LogFormat::kJson)).substr(time_bytes), text.substr(time_bytes));
+  for (const std::string other : {text.c_str(), "", "\n", "7\n{}\n{\"time\":", "[\"time\"]"}) {
+    EXPECT_EQ(log_as_text(other), other);
+  }
+}
+
+TEST(JsonLogDeathTest, FailedChecksAndUncaughtExceptionsAreJsonLines) {
+  const auto lines = [](const std::string& message) {
+    const std::string head = R"(\{"time":"[^"]+","level":"error","component":"topod","message":")";
+    return "^" + head + message + "\"\\}\n" + head + "crashed[^\n]+\\[0x[^\n]+\"\\}\n$";
+  };
+  const auto begin = [] {
+    set_log_format(LogFormat::kJson);
+    trace_crashes();
+  };
+  EXPECT_DEATH((begin(), check_failed("a < b", "f.cc", 7, "why")),
+               lines("broken invariant: a < b at f.cc:7 why"));
+  EXPECT_DEATH((begin(), std::thread([] { throw std::runtime_error("no luck"); }).join()),
+               lines("uncaught exception: no luck"));
 }
 
 TEST(Secret, PrintsAsStars) {

@@ -6,6 +6,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/proxy/proxy.h"
 
+#include "proto/base/log_format.h"
 #include "proto/base/text.h"
 
 namespace topod::ctl {
@@ -29,6 +30,13 @@ void declare_proxy(CLI::App& app, ProxyOptions& options) {
   app.add_option("--metrics", options.metrics,
                  "serve Prometheus metrics here; :PORT means all addresses")
       ->type_name("IP:PORT");
+  // The format is set while parsing, so that it also applies to errors in the other options.
+  app.add_option("--log-format", "format of the log: text (default) or json")
+      ->type_name("FORMAT")
+      ->check(CLI::IsMember({"text", "json"}).description(""))
+      ->each([](const std::string& name) {
+        set_log_format(name == "json" ? LogFormat::kJson : LogFormat::kText);
+      });
 }
 
 Result<HostPort> listening_address(const std::string& option, std::string_view text,
