@@ -138,7 +138,7 @@ void MemoryMonitor::log_tenants(const replica::Tenants& tenants, int64_t now_ms)
         "memory",
         "the clients of this prefix have used up their share of the memory. Stop the "
         "one that leaks, delete their data, or give every member more memory",
-        {{"prefix", prefix},
+        {system::LogField::znode("prefix", prefix),
          {"refused", is_of_watches ? "new watches" : "data, and then leases, sessions and watches"},
          {"heldBytes", held_bytes},
          {"capBytes", stats_.cap.bytes}});

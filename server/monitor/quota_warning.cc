@@ -26,14 +26,14 @@ void QuotaWarning::tick(const state::State& state, int64_t now_ms) {
   };
   const state::QuotaLimits& limits = quota->limits;
   const state::NodeSlot directory = state.tree.by_id(state.last_soft_quota_excess);
-  system::log_warn(
-      "quota", "soft quota exceeded, not enforced",
-      {{"path", state.tree.path(directory).substr(state::kQuotaPath.size(), kPathBytesShown)},
-       {"znodes", quota->usage.count},
-       {"znodesLimit", limit(limits.count, limits.count_hard)},
-       {"bytes", quota->usage.bytes},
-       {"bytesLimit", limit(limits.bytes, limits.bytes_hard)},
-       {"writes", writes}});
+  system::log_warn("quota", "soft quota exceeded, not enforced",
+                   {system::LogField::znode("path", state.tree.path(directory).substr(
+                                                        state::kQuotaPath.size(), kPathBytesShown)),
+                    {"znodes", quota->usage.count},
+                    {"znodesLimit", limit(limits.count, limits.count_hard)},
+                    {"bytes", quota->usage.bytes},
+                    {"bytesLimit", limit(limits.bytes, limits.bytes_hard)},
+                    {"writes", writes}});
 }
 
 }  // namespace topod::monitor

@@ -52,24 +52,12 @@ std::string_view id_of(Event event) {
   return {};
 }
 
-}  // namespace
-
-std::string discreet(std::string_view text, int path_depth) {
-  text = text.substr(0, kTextBytesMax);
-  // Of a value that is a path it is not known where that ends: names may have spaces.
-  if (text.starts_with('/') && text.find(": ") == std::string_view::npos) {
-    return std::string(first_components(text, path_depth));
-  }
-  std::string kept;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find_first_of(" \"'=(:,"), text.size());
-    const std::string_view word = text.substr(0, end);
-    kept += word.starts_with('/') ? first_components(word, path_depth) : word;
-    kept += text.substr(end, 1);
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return kept;
+std::string_view recorded_text(const system::LogField& field, int path_depth) {
+  const std::string_view text = std::string_view(field.value).substr(0, kTextBytesMax);
+  return field.is_znode ? first_components(text, path_depth) : text;
 }
+
+}  // namespace
 
 LogCopy::LogCopy(RecorderStore& record, const system::Clock& clock, int path_depth)
     : record_(record), clock_(clock), path_depth_(path_depth) {
@@ -84,12 +72,12 @@ LogCopy::~LogCopy() {
 Json LogCopy::json_of(const system::LogLine& line) const {
   Json json = {{"t", clock_.now().wall_ms}, {"severity", name_of(line.level)}, {"part", line.part}};
   if (line.event != Event::kNone) json["event"] = id_of(line.event);
-  json["text"] = discreet(line.sentence, path_depth_);
+  json["text"] = line.sentence.substr(0, kTextBytesMax);
   for (const system::LogFields& fields : {line.fields, line.codes}) {
     for (const system::LogField& field : fields) {
       if (field.value.empty()) continue;
       Json value = field.is_text ? Json() : Json::parse(field.value, nullptr, false);
-      if (!value.is_number() && !value.is_boolean()) value = discreet(field.value, path_depth_);
+      if (!value.is_number() && !value.is_boolean()) value = recorded_text(field, path_depth_);
       json.emplace(std::string(field.key), std::move(value));
     }
   }

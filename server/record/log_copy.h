@@ -1,6 +1,6 @@
 // Copies the lines of the log into the record, as long as it exists. Anybody who may ask `past`
-// reads them, so paths are cut; and no flood may push yesterday out, so only some lines of each
-// sentence are kept in a minute, then their number.
+// reads them, so the paths of znodes are cut. No flood may push yesterday out, so only some lines
+// of each sentence are kept in a minute, then their number.
 //
 // Any thread. There is one at a time, made before the other threads and destroyed after them.
 #pragma once
@@ -26,7 +26,7 @@ class LogCopy final : public system::LogReader {
   // Of all that are no events: some sentences differ each time.
   static constexpr size_t kBytesPerMinute = 4'096;
 
-  // `path_depth`: so many components of a path are kept.
+  // `path_depth`: so many components of a znode's path are kept.
   LogCopy(RecorderStore& record, const system::Clock& clock, int path_depth);
   ~LogCopy() override;
   LogCopy(const LogCopy&) = delete;
@@ -51,8 +51,5 @@ class LogCopy final : public system::LogReader {
   std::map<std::string, Sentence> sentences_;
   size_t bytes_ = 0;
 };
-
-// Each path in the text with no more than so many components; a long text is cut, too.
-[[nodiscard]] std::string discreet(std::string_view text, int path_depth);
 
 }  // namespace topod::record

@@ -131,7 +131,9 @@ std::string Salvaged::describe() const {
 }
 
 void Salvaged::log_losses() const {
-  for (const std::string& znode : lost) system::log_warn("start", "lost", {{"znode", znode}});
+  for (const std::string& znode : lost) {
+    system::log_warn("start", "lost", {system::LogField::znode("znode", znode)});
+  }
   const uint64_t all = unreadable + below;
   if (all > lost.size()) {
     system::log_warn("start", "more znodes were lost than are listed here",

@@ -171,6 +171,12 @@ LogReader* current_reader = nullptr;
 LogField::LogField(std::string_view name, double number)
     : key(name), value(fmt::format("{:.3f}", number)), is_text(!std::isfinite(number)) {}
 
+LogField LogField::znode(std::string_view name, std::string_view path) {
+  LogField field(name, path);
+  field.is_znode = true;
+  return field;
+}
+
 std::string_view name_of(LogLevel level) {
   switch (level) {
     case LogLevel::kTrace: return "trace";

@@ -35,6 +35,7 @@ struct LogField {
   std::string_view key;
   std::string value;
   bool is_text = true;  // else a number or a truth
+  bool is_znode = false;
 
   LogField(std::string_view name, std::string_view text) : key(name), value(text) {}
   LogField(std::string_view name, const char* text) : key(name), value(text) {}
@@ -44,6 +45,9 @@ struct LogField {
   LogField(std::string_view name, std::integral auto number)
       : key(name), value(std::to_string(number)), is_text(false) {}
   LogField(std::string_view name, double number);
+
+  // A field with the path of a znode, which the flight recorder cuts to `metricsPathDepth`.
+  [[nodiscard]] static LogField znode(std::string_view name, std::string_view path);
 };
 using LogFields = std::initializer_list<LogField>;
 

@@ -79,11 +79,17 @@ TEST_F(LogCopyTest, AMillionLinesInAnHourLeaveYesterday) {
   EXPECT_EQ(lines()[0]["text"], "yesterday");
 }
 
-TEST(Discreet, NoPathIsDeeperThanItMayBe) {
-  EXPECT_EQ(discreet("/a/b/my secret/name", 2), "/a/b");
-  EXPECT_EQ(discreet("/a/b/c", 0), "/");
-  EXPECT_EQ(discreet("write /a/b/c/d: Input/output error", 2), "write /a/b: Input/output error");
-  EXPECT_EQ(discreet("/a/b/c.cfg:3: no key \"/x/y/z\"", 2), "/a/b:3: no key \"/x/y\"");
+TEST_F(LogCopyTest, OnlyThePathsOfZnodesAreCut) {
+  const std::string why = "open /var/lib/topod/wal/2.seg: No such file or directory";
+  system::log_error("config", "/etc/topod/cells/zone1.cfg:3: is wrong",
+                    {system::LogField::znode("znode", "/a/b/my secret: name"),
+                     {"kept", "/var/lib/topod/damaged-1"},
+                     {"why", why}});
+  ASSERT_EQ(lines().size(), 1U);
+  EXPECT_EQ(lines()[0]["znode"], "/a/b");
+  EXPECT_EQ(lines()[0]["text"], "/etc/topod/cells/zone1.cfg:3: is wrong");
+  EXPECT_EQ(lines()[0]["kept"], "/var/lib/topod/damaged-1");
+  EXPECT_EQ(lines()[0]["why"], why);
 }
 
 }  // namespace
