@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 from harness import burden, cells
-from harness.awaiting import await_that
+from harness.awaiting import await_log, await_that
 from harness.ensemble import Ensemble
 from harness.network import NetworkEnsemble
 from harness.proxy import Proxy
@@ -35,6 +35,17 @@ class Moves(unittest.TestCase):
         pipeline.finish()
         self.assertIsNone(pipeline.failure, proxy.log_text())
         self.assertGreaterEqual(proxy.metric('sessions_resumed_total'), 2)
+
+    def test_a_clean_stop_disconnects_a_persistent_watcher_without_an_alert(self):
+        ensemble = self.enterContext(Ensemble(3))
+        proxy = self.enterContext(Proxy(ensemble.hosts))
+        watcher = self.enterContext(WireClient(proxy))
+        watcher.add_watch('/', 1)
+        next(member for member in ensemble.members if member.address == proxy.member()).stop()
+        await_log(proxy, 'this session cannot move')
+        with WireClient(proxy, **watcher.credentials) as resumed:
+            self.assertEqual(resumed.session_id, watcher.session_id)
+        self.assertEqual(proxy.metric('sessions_disconnected_total'), 0)
 
     @unittest.skipUnless(cells.available(), 'distant cells need root and a TUN device')
     def test_the_return_to_the_nearest_member(self):

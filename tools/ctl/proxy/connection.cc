@@ -295,6 +295,12 @@ void Connection::from_member(std::string_view bytes) {
 
 // `why` is empty if the proxy has decided to close the connection to the member.
 void Connection::drop_member(const std::string& why) {
+  // Every rolling restart does this to such a client, so it does not count as a failure.
+  if (choice_->is_stopping && is_established_ && session_ && !session_->can_move()) {
+    log(system::LogLevel::kInfo, "closed a client's connection",
+        "the member is stopping, and this session cannot move");
+    return close();
+  }
   const bool is_certificate_refused = member_->is_refused();
   const bool is_refused = !is_established_ && !why.empty();
   const std::shared_ptr<const Choice> choice = std::exchange(choice_, nullptr);

@@ -42,7 +42,8 @@ ClusterMetrics::ClusterMetrics(prometheus::Registry& registry, const std::string
                                "ZooKeeper sessions resumed while their clients stayed connected.")),
       sessions_disconnected(counter(registry, {{"cell", cell}},
                                     "topod_proxy_sessions_disconnected_total",
-                                    "ZooKeeper clients that the proxy had to disconnect.")),
+                                    "ZooKeeper clients that the proxy had to disconnect, except "
+                                    "those that can never move from a member that stops cleanly.")),
       writes_applied(writes(registry, cell, "applied")),
       writes_resent(writes(registry, cell, "resent")),
       writes_unknown(writes(registry, cell, "unknown")) {}
