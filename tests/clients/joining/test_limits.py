@@ -38,8 +38,9 @@ class ClientAddress(MachinesCase):
 
     def test_a_foreign_one_is_refused_before_any_file_is_written(self):
         machine = self.machine()
-        refused = run_tool('init', '--address', LOOPBACK, *machine.place,
-                           '--client-address', '203.0.113.9', code=2)
-        self.assertIn('is no address of this machine', refused.err)
-        self.assertFalse(machine.config.exists())
+        for foreign in '203.0.113.9', 'lo':
+            refused = run_tool('init', '--address', LOOPBACK, *machine.place,
+                               '--client-address', foreign, code=2)
+            self.assertIn('is no address of this machine', refused.err)
+            self.assertFalse(machine.config.exists())
         machine.init('--client-address', LOOPBACK)

@@ -31,7 +31,7 @@ class Restart(MachinesCase):
         waiting = first.begin('member', 'restart')
         self.assertIn('Server 1 waits', waiting.stderr.readline())
         self.assertEqual(first.pids(), before)
-        second.tool('member', 'restart')
+        second.tool('member', 'restart', '--wait', '10m')
         self.assertEqual(waiting.wait(DEADLINE), 0)
         self.assertNotEqual(first.pids(), before)
 
