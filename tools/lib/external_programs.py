@@ -55,8 +55,8 @@ ACTIONLINT = conda_home('actionlint', ACTIONLINT_PACKAGES)
 KUBERNETES = {age: conda_home('kubernetes', each) for age, each in KUBERNETES_PACKAGES.items()}
 VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'mysql-{MYSQL_VERSION}'
 # The jars or Python packages of each of these are in its directory `lib`.
-ZOOKEEPER, FLINK, KAFKA, PULSAR = (module_home(module, 'pom.xml')
-                                   for module in ('zookeeper', 'flink', 'kafka', 'pulsar'))
+ZOOKEEPER, FLINK, HBASE, KAFKA, PULSAR = (
+    module_home(module, 'pom.xml') for module in ('zookeeper', 'flink', 'hbase', 'kafka', 'pulsar'))
 ZOOKEEPER_HTTP = module_home('zookeeper_http', 'pom.xml')
 CHDB = module_home('chdb', 'requirements.txt')
 # This virtual environment has the packages of the tests and linters.
@@ -196,6 +196,7 @@ def main() -> int:
             fetch_jars("ZooKeeper's HTTP servers", 'zookeeper_http')
         if 'programs' in sets:
             fetch_jars('Flink', 'flink')
+            fetch_jars('HBase', 'hbase')
             fetch_jars('Kafka', 'kafka')
             fetch_jars("Pulsar's metadata store", 'pulsar')
             fetch_python_packages('ClickHouse', 'chdb')

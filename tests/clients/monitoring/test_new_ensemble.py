@@ -30,6 +30,19 @@ class PrometheusAsPrinted(Prometheus):
     def configuration(self, targets):
         return HEADER + targets
 
+    def alerts(self):
+        """Pending or firing, after each rule has been evaluated twice more."""
+        def rules():
+            return self.ask('rules')['groups'][0]['rules']
+
+        for _ in range(2):
+            before = rules()[-1]['lastEvaluation']
+            await_that(lambda: rules()[-1]['lastEvaluation'] != before, 'an evaluation',
+                       poll_s=POLL_S)
+        if [rule['health'] for rule in rules()] != ['ok'] * RULES.count('- alert:'):
+            raise AssertionError(f'a rule is missing or fails: {rules()}')
+        return {rule['name'] for rule in rules() if rule['alerts']}
+
 
 class NewEnsembleTest(MachinesCase):
 
@@ -52,16 +65,7 @@ class NewEnsembleTest(MachinesCase):
                    poll_s=POLL_S)
 
     def alerts(self):
-        """Pending or firing, after each rule has been evaluated twice more."""
-        def rules():
-            return self.prometheus.ask('rules')['groups'][0]['rules']
-
-        for _ in range(2):
-            before = rules()[-1]['lastEvaluation']
-            await_that(lambda: rules()[-1]['lastEvaluation'] != before, 'an evaluation',
-                       poll_s=POLL_S)
-        self.assertEqual([rule['health'] for rule in rules()], ['ok'] * RULES.count('- alert:'))
-        return {rule['name'] for rule in rules() if rule['alerts']} - OF_THE_MACHINE
+        return self.prometheus.alerts() - OF_THE_MACHINE
 
     def await_alerts(self, *names):
         await_that(lambda: self.alerts() == set(names), lambda: f'{names}: {self.alerts()}')

@@ -22,6 +22,7 @@ class EnsembleCase(MachinesCase):
     init_options = ()
     client_options = ()
     cells = (None, None, None)
+    proxy = None
 
     def setUp(self):
         super().setUp()

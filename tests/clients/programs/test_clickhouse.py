@@ -8,6 +8,7 @@ from topoctl.tool import run_tool
 
 from . import case
 from .driver import DRIVERS, Driver
+from .monitored import silence
 
 TABLES = ('orders', 'users')
 CONFIG = """<clickhouse><zookeeper>{nodes}</zookeeper>
@@ -71,6 +72,14 @@ class Tests(WithClickHouse):
         self.clickhouse.ask('close')
         mirror.signal(signal.SIGUSR2)
         self.assertTrue(mirror.end()[0]['equal'])
+
+    def test_a_rolling_restart_is_silent(self):
+        with silence(self) as restart_members:
+            self.start_clickhouse(self.hosts, is_secure=self.hosts == self.servers)
+            self.create_tables()
+            self.use_clickhouse()
+            restart_members()
+            self.use_clickhouse()
 
     def test_tables_and_a_serial_counter_move_to_topod_and_back(self):
         keeper = self.enterContext(Keeper())

@@ -5,6 +5,7 @@ from harness.awaiting import await_that
 
 from . import case
 from .java import java_driver
+from .monitored import silence
 
 
 class Tests:
@@ -15,14 +16,26 @@ class Tests:
         client.await_result('true', 'isSettled')
         return client
 
-    def test_recipes_go_on_when_the_leader_is_killed(self):
-        clients = first, second = self.connect(), self.connect()
-        sessions = [client.ask('session') for client in clients]
+    def start_recipes(self):
+        """Returns the client that holds the mutex and the latch, and the one that waits."""
+        first, second = self.connect(), self.connect()
         first.ask('startRecipes')
         first.await_result('mutex latch', 'holdings')
         second.ask('startRecipes')
         for queue in ('/mutex', '/latch'):
             second.await_result(2, 'countChildren', queue)
+        return first, second
+
+    def test_a_rolling_restart_is_silent(self):
+        with silence(self) as restart_members:
+            first, second = self.start_recipes()
+            restart_members()
+            first.await_result('mutex latch', 'holdings')
+            self.assertEqual(second.ask('holdings'), '- -')
+
+    def test_recipes_go_on_when_the_leader_is_killed(self):
+        clients = first, second = self.start_recipes()
+        sessions = [client.ask('session') for client in clients]
         first.ask('put', '/cached/setting', 'before')
         second.await_result('before', 'cached', '/cached/setting')
         self.assertEqual(first.ask('increment'), '1')

@@ -10,6 +10,7 @@ from harness.server import free_port
 
 from . import case
 from .java import JavaServer
+from .monitored import silence
 
 SOCKET_FLAG = '-Dzookeeper.clientCnxnSocket='
 # Flink has its own copy of ZooKeeper's classes, in this package.
@@ -54,6 +55,15 @@ class Tests:
 
     def start_job_manager(self):
         return self.enterContext(JobManager(self.folder / 'flink', self.hosts, self.java_flags))
+
+    def test_a_rolling_restart_is_silent(self):
+        with silence(self) as restart_members:
+            first = self.start_job_manager()
+            await_that(first.leads, 'the first JobManager leads')
+            second = self.start_job_manager()
+            restart_members()
+            await_that(first.leads, 'the first JobManager still leads')
+            self.assertFalse(second.leads())
 
     def test_the_standby_takes_over_after_the_leader_is_killed(self):
         first = self.start_job_manager()

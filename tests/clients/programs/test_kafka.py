@@ -5,6 +5,7 @@ from harness.server import free_port
 
 from . import case
 from .java import JavaServer, java_driver
+from .monitored import silence
 
 
 class Broker(JavaServer):
@@ -26,13 +27,25 @@ class Broker(JavaServer):
 
 class Tests:
 
-    def test_topics_and_the_controller_change_after_the_leader_is_killed(self):
+    def start_kafka(self):
+        """Returns the brokers and a client, after the first message."""
         brokers = [self.enterContext(Broker(number, self.hosts, self.java_flags))
                    for number in range(2)]
         client = java_driver(self, 'KafkaDriver', KAFKA, ','.join(one.address for one in brokers))
         client.await_result(2, 'countBrokers')
         client.ask('createTopic', 'before', 2)
         client.ask('produce', 'before', 'one')
+        return brokers, client
+
+    def test_a_rolling_restart_is_silent(self):
+        with silence(self) as restart_members:
+            _, client = self.start_kafka()
+            restart_members()
+            client.ask('createTopic', 'after', 2)
+            self.assertEqual(client.ask('consume', 'before', 1), 'one')
+
+    def test_topics_and_the_controller_change_after_the_leader_is_killed(self):
+        brokers, client = self.start_kafka()
 
         self.kill(self.leader())
 

@@ -7,6 +7,7 @@ from harness.awaiting import await_that
 
 from . import case
 from .java import java_driver
+from .monitored import silence
 
 
 class Tests:
@@ -27,6 +28,15 @@ class Tests:
         self.assertEqual(store.ask('putIf', path, 'updated', version), '1')
         self.assertEqual(store.ask('nextNotification', path), 'Modified')
         self.assertEqual(store.ask('get', path), 'updated')
+
+    def test_a_rolling_restart_is_silent(self):
+        with silence(self) as restart_members:
+            first, second = self.connect(), self.connect()
+            self.assertLess(int(first.ask('nextProducerId')), int(second.ask('nextProducerId')))
+            self.assertEqual(first.ask('tryLock', 'first'), 'true')
+            restart_members()
+            first.await_result('x', 'get', '/probe')
+            second.await_result('false', 'tryLock', 'second')
 
     def test_locks_and_updates_go_on_when_the_leader_is_killed(self):
         first = self.connect()

@@ -15,6 +15,7 @@ import org.apache.pulsar.metadata.coordination.impl.CoordinationServiceImpl;
 /** Pulsar's metadata store. The arguments are its URL and, optionally, its configuration file. */
 final class PulsarDriver extends Driver {
     private final MetadataStoreExtended store;
+    private final CoordinationServiceImpl coordination;
     private final LockManager<String> locks;
     private final BlockingQueue<Notification> notifications = new LinkedBlockingQueue<>();
     private ResourceLock<String> lock;
@@ -23,7 +24,8 @@ final class PulsarDriver extends Driver {
         store = MetadataStoreExtended.create(url, MetadataStoreConfig.builder()
                 .sessionTimeoutMillis(60_000).configFilePath(file).build());
         store.registerListener(notifications::add);
-        locks = new CoordinationServiceImpl(store).getLockManager(String.class);
+        coordination = new CoordinationServiceImpl(store);
+        locks = coordination.getLockManager(String.class);
     }
 
     public static void main(String[] arguments) throws Exception {
@@ -60,6 +62,11 @@ final class PulsarDriver extends Driver {
         } while (!next.getPath().equals(path)
                 || next.getType() == NotificationType.ChildrenChanged);
         return next.getType();
+    }
+
+    /** Each broker takes one. With ZooKeeper, it is an ephemeral sequential znode. */
+    long nextProducerId() throws Exception {
+        return coordination.getNextCounterValue("/counters/producer-name").get();
     }
 
     boolean tryLock(String owner) throws Exception {
