@@ -94,6 +94,14 @@ class ProxyLog(JsonLogCase):
             await_log(proxy, 'using a member')
             self.assertEqual(self.entry(proxy, 'using a member')['address'], server.address)
 
+    def test_errors_of_the_start(self):
+        for options, message in ((('--tls-ca', '/nonexistent/ca.pem'), '/nonexistent/ca.pem'),
+                                 (('--allow-user', 'no such'), 'there is no user'),
+                                 (('--misspelt',), '--misspelt')):
+            with self.subTest(message):
+                proxy = self.failed_start(JsonProxy(f'{LOOPBACK}:1', *options))
+                self.assertEqual(self.entry(proxy, message)['level'], 'error')
+
 
 class OnTheMachine(MachinesCase):
 
@@ -110,3 +118,14 @@ class OnTheMachine(MachinesCase):
         self.member.await_serving()
         self.member.kill()
         self.assertIn('start', {one['component'] for one in entries(self.member.log_text())})
+
+    def test_doctor_reads_why_the_start_failed(self):
+        with socket.create_server((LOOPBACK, self.member.port)):
+            self.member.start()
+            await_that(lambda: not self.member.pids() and 'failed' in self.member.log_text(),
+                       'the start fails')
+        for record in self.member.data_dir.glob('record*'):  # Only the log is left to tell.
+            record.unlink()
+        found = self.member.tool('doctor', '-o', 'json', code=None).json
+        self.assertRegex(''.join(one['what'] for one in found if one['id'] == 'start.failed'),
+                         'Address already in use', found)

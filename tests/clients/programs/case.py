@@ -1,9 +1,12 @@
 """An ensemble from `topoctl init`, and the two ways in which a client reaches it."""
 
+import os
 import re
 import shlex
 import signal
+from unittest import mock
 
+from harness import burden
 from harness.awaiting import await_that
 from harness.processes import signal_and_await_exit
 from harness.proxy import Proxy
@@ -16,6 +19,12 @@ from topoctl.tool import DEADLINE
 DENIALS = re.compile(r'^topod_denied_requests_total\S* (\S+)$', re.MULTILINE)
 
 
+def unpaused(test):
+    """`--burdened` does not pause this test's servers, because a pause rightly raises alerts."""
+    test.is_unpaused = True
+    return test
+
+
 class EnsembleCase(MachinesCase):
     """A subclass sets `hosts`, `java_flags`, `etcd_flags`, `kazoo_call` and `zkcli_line`."""
 
@@ -26,6 +35,8 @@ class EnsembleCase(MachinesCase):
 
     def setUp(self):
         super().setUp()
+        if hasattr(getattr(self, self._testMethodName), 'is_unpaused'):
+            self.enterContext(mock.patch.dict(os.environ, {burden.MARK: ''}))
         self.members = [self.machine() for _ in self.cells]
         places = [('--in-cell', cell) if cell else () for cell in self.cells]
         line = self.members[0].init(*self.init_options, *places[0])

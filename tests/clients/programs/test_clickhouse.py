@@ -73,6 +73,7 @@ class Tests(WithClickHouse):
         mirror.signal(signal.SIGUSR2)
         self.assertTrue(mirror.end()[0]['equal'])
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent(self):
         with silence(self) as restart_members:
             self.start_clickhouse(self.hosts, is_secure=self.hosts == self.servers)

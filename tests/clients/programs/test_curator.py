@@ -26,6 +26,7 @@ class Tests:
             second.await_result(2, 'countChildren', queue)
         return first, second
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent(self):
         with silence(self) as restart_members:
             first, second = self.start_recipes()

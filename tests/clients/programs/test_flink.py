@@ -56,6 +56,7 @@ class Tests:
     def start_job_manager(self):
         return self.enterContext(JobManager(self.folder / 'flink', self.hosts, self.java_flags))
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent(self):
         with silence(self) as restart_members:
             first = self.start_job_manager()

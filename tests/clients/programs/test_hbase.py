@@ -63,12 +63,14 @@ class Tests:
             for name, value in settings.items())))
         return site
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent_and_the_standby_takes_over_after_a_failover(self):
         site, flags = self.write_site(), [*JVM_FLAGS, *self.java_flags]
         with silence(self) as restart_members:
             active, *_, standby = (self.start(kind(site, flags))
                                    for kind in (Master, RegionServer, RegionServer, Master))
-            client = java_driver(self, 'HBaseDriver', HBASE, site, flags=flags)
+            client = java_driver(self, 'HBaseDriver', HBASE, site,
+                                 flags=[*flags, f'-Djava.io.tmpdir={self.folder}'])
             client.await_result(f'{active.port} 1 2', 'servers')
             client.ask('createTable', 'before')
             client.ask('put', 'before', 'one')

@@ -37,6 +37,7 @@ class Tests:
         client.ask('produce', 'before', 'one')
         return brokers, client
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent(self):
         with silence(self) as restart_members:
             _, client = self.start_kafka()

@@ -29,6 +29,7 @@ class Tests:
         self.assertEqual(store.ask('nextNotification', path), 'Modified')
         self.assertEqual(store.ask('get', path), 'updated')
 
+    @case.unpaused
     def test_a_rolling_restart_is_silent(self):
         with silence(self) as restart_members:
             first, second = self.connect(), self.connect()

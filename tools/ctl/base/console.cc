@@ -4,13 +4,14 @@
 
 #include <atomic>
 
+#include "proto/base/log_format.h"
 #include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
 void Console::warn(const std::string& what) const {
   if (!progress_) show_progress("");
-  std::fprintf(stderr, "topoctl: %s\n", escaped(what).c_str());
+  print_error("topoctl", escaped(what));
 }
 
 void Console::show_progress(const std::string& text) const {

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <iterator>
 
+#include "proto/base/log_format.h"
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
 #include "tools/ctl/base/text.h"
@@ -39,7 +40,7 @@ Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::s
 }
 
 int report_failure(const Failure& why) {
-  std::fprintf(stderr, "topoctl: %s\n", escaped(why.what).c_str());
+  print_error("topoctl", escaped(why.what));
   return static_cast<int>(why.code);
 }
 

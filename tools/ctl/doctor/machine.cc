@@ -17,6 +17,7 @@
 #include "proto/base/local_socket.h"
 #include "server/config/config.h"
 #include "server/join/client_list.h"
+#include "server/system/logging.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/setup/rekeying.h"
@@ -97,7 +98,7 @@ void examine_log(const std::filesystem::path& file, MemberReport::Machine& machi
   const std::filesystem::path log = file.parent_path() / "topod.log";
   if (std::filesystem::is_regular_file(log, ignored)) {
     machine.log_command = "tail -n 50 " + shell_word(log.string());
-    machine.start_error = start_error_in(end_of_file(log));
+    machine.start_error = start_error_in(system::log_as_text(end_of_file(log)));
     return;
   }
   const std::string unit = machine.unit.empty() ? "topod" : machine.unit;
@@ -145,8 +146,8 @@ Finding unchecked(const char* check, const Failure& error) {
 }  // namespace
 
 std::string end_of_journal(const std::string& unit, int lines) {
-  return ask_systemd(fmt::format("journalctl -q -o cat -n {} {}", lines,
-                                 shell_word("_SYSTEMD_UNIT=" + unit + ".service")));
+  return system::log_as_text(ask_systemd(fmt::format(
+      "journalctl -q -o cat -n {} {}", lines, shell_word("_SYSTEMD_UNIT=" + unit + ".service"))));
 }
 
 void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report) {
