@@ -156,6 +156,10 @@ inline constexpr int32_t kAnyVersion = -1;
 inline constexpr int64_t kTtlMaxMs = 0xffffffffffLL;
 
 inline constexpr int32_t kPasswordBytes = 16;
+// Servers ignore the password in a request for a new session. Our client sends this one, so that
+// topod raises no alert for the large replies that it reads.
+inline constexpr std::string_view kAnyReplySizePassword = "any reply size  ";
+static_assert(kAnyReplySizePassword.size() == kPasswordBytes);
 
 // Names as operators know them ("getData", "NoNode"); "unknown" for other numbers.
 [[nodiscard]] std::string_view name_of(OpCode op);

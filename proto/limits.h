@@ -11,6 +11,9 @@ namespace topod::limits {
 // ---- client frames -------------------------------------------------------------------------
 // Longest request frame ("jute.maxbuffer"); Apache's default.
 inline constexpr int32_t kMaxFrameBytes = 1'048'575;
+// The Java client disconnects when a reply exceeds its own jute.maxbuffer, which has the same
+// default. Monitoring reports replies from this size on.
+constexpr int64_t large_reply_bytes(int64_t max_frame_bytes) { return max_frame_bytes * 4 / 5; }
 // Longest frame of setWatches and setWatches2: the C client sends all its watches in one.
 inline constexpr int32_t kMaxSetWatchesFrameBytes = 16 * 1024 * 1024;
 // Paths in all lists of one such request: the loop does nothing else meanwhile.

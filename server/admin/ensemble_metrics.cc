@@ -203,7 +203,7 @@ void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFami
   families.add(stats.checkpoint_us, kSeconds);
   families.gauge("topod_checkpoint_age_seconds",
                  "Age of the oldest change that is not yet checkpointed.",
-                 static_cast<double>(tree.checkpoint_age_ms) * 1e-3);
+                 static_cast<double>(stats.store.checkpoint_age_ms) * 1e-3);
   families.gauge("topod_checkpoint_pending_changes",
                  "Number of changes that are not yet checkpointed.",
                  number(tree.checkpoint_pending_changes));
@@ -212,10 +212,10 @@ void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFami
                  number(tree.checkpoint_pending_bytes));
   families.gauge("topod_store_used_bytes",
                  "Size of the on-disk database (LMDB), including free pages.",
-                 number(tree.used_bytes));
+                 number(stats.store.used_bytes));
   families.gauge("topod_store_map_bytes",
                  "Size that the on-disk database can reach before its memory map must grow.",
-                 number(tree.map_bytes));
+                 number(stats.store.map_bytes));
 }
 
 }  // namespace topod::admin

@@ -149,6 +149,9 @@ void put_disk_metrics(const Stats& stats, const MachineStats& machine, status::M
   out.set_sessions_refused(stats.disk_space == zab::DiskSpace::kNone);
   out.set_compaction_frees_bytes(as_signed(stats.compaction.frees_bytes));
   out.set_compaction_needs_bytes(as_signed(stats.compaction.needs_bytes));
+  out.set_checkpoint_age_ms(stats.store.checkpoint_age_ms);
+  out.set_store_used_bytes(as_signed(stats.store.used_bytes));
+  out.set_store_map_bytes(as_signed(stats.store.map_bytes));
   out.set_cnt_fsynctime(as_signed(stats.flushes.duration_us.count()));
   out.set_sum_fsynctime(stats.flushes.duration_us.sum() / 1'000);
   out.set_history_retain_ms(stats.history.retain_ms);
@@ -172,6 +175,7 @@ void put_certificate(const CertificateStats& port, int64_t now_s, status::Metric
   status::Metrics::Certificate& one = *out.add_certificates();
   one.set_port(port.port);
   one.set_left_s(port.expiry.certificate_s - now_s);
+  if (port.expiry.authority_s != 0) one.set_ca_left_s(port.expiry.authority_s - now_s);
   if (port.expiry.list_s != 0) {
     one.set_revocation_list_left_s(port.expiry.list_s - now_s);
     one.set_revocation_list_lifetime_s(port.expiry.list_lifetime_s);

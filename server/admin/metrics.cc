@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "proto/base/escape.h"
 #include "server/config/version.h"
 
 namespace topod::admin {
@@ -67,32 +68,6 @@ void add_errors(const MetricsView& view, MetricFamilies& families) {
                    number(view.failures.clones));
 }
 
-// Short names for labels; replica::name_of has whole sentences. Null: not a refusal.
-const char* refusal_of(replica::CloseReason reason) {
-  using replica::CloseReason;
-  switch (reason) {
-    case CloseReason::kNone:
-    case CloseReason::kClosedByClient: return nullptr;
-    case CloseReason::kMalformedConnect: return "malformed_connect";
-    case CloseReason::kMalformedRequest: return "malformed_request";
-    case CloseReason::kZxidAhead: return "client_ahead";
-    case CloseReason::kSessionRefused: return "session_unknown";
-    case CloseReason::kSessionMoved: return "session_moved";
-    case CloseReason::kSessionExpired: return "session_expired";
-    case CloseReason::kUnknownOperation: return "unknown_operation";
-    case CloseReason::kAuthenticationFailed: return "authentication_failed";
-    case CloseReason::kAuthenticationRequired: return "authentication_required";
-    case CloseReason::kNoLogSpace: return "no_disk_space";
-    case CloseReason::kNoMemory: return "no_memory";
-    case CloseReason::kTooMuchUnsent: return "too_much_unsent";
-    case CloseReason::kNoQuorum: return "no_quorum";
-    case CloseReason::kDiverged: return "diverged";
-    case CloseReason::kReadOnlyEnds: return "read_only_ends";
-    case CloseReason::kSnapshotInstalled: return "snapshot_installed";
-  }
-  return nullptr;
-}
-
 void add_refusals(const MetricsView& view, MetricFamilies& families) {
   families.family("topod_refusals_total", MetricType::Counter,
                   "Connections, sessions, watches and peers that were refused, by reason.");
@@ -100,6 +75,14 @@ void add_refusals(const MetricsView& view, MetricFamilies& families) {
   counts.insert(view.rejections.begin(), view.rejections.end());
   for (const char* limit : {"maxCnxns", "maxClientCnxns"}) counts.try_emplace(limit);
   for (const auto& [reason, count] : counts) families.add(number(count), {{"reason", reason}});
+  families.family("topod_client_failures", MetricType::Gauge,
+                  "Refusals, lost sessions and large replies of the last ten minutes, by reason, "
+                  "for the clients that had the most. The path is that of the latest one.");
+  for (const ClientFailures& one : view.recent_failures) {
+    families.add(
+        number(one.count),
+        {{"reason", one.reason}, {"client", escaped(one.client)}, {"path", escaped(one.path)}});
+  }
 }
 
 void add_clients(const Stats& stats, MetricFamilies& families) {
@@ -199,6 +182,31 @@ Histogram latencies_us(const Stats& stats, bool (*is_meant)(OpCode)) {
 
 Histogram write_latencies_us(const Stats& stats) {
   return latencies_us(stats, is_write) += stats.etcd_writes_us;
+}
+
+const char* refusal_of(replica::CloseReason reason) {
+  using replica::CloseReason;
+  switch (reason) {
+    case CloseReason::kNone:
+    case CloseReason::kClosedByClient: return nullptr;
+    case CloseReason::kMalformedConnect: return "malformed_connect";
+    case CloseReason::kMalformedRequest: return "malformed_request";
+    case CloseReason::kZxidAhead: return "client_ahead";
+    case CloseReason::kSessionRefused: return "session_unknown";
+    case CloseReason::kSessionMoved: return "session_moved";
+    case CloseReason::kSessionExpired: return "session_expired";
+    case CloseReason::kUnknownOperation: return "unknown_operation";
+    case CloseReason::kAuthenticationFailed: return "authentication_failed";
+    case CloseReason::kAuthenticationRequired: return "authentication_required";
+    case CloseReason::kNoLogSpace: return "no_disk_space";
+    case CloseReason::kNoMemory: return "no_memory";
+    case CloseReason::kTooMuchUnsent: return "too_much_unsent";
+    case CloseReason::kNoQuorum: return "no_quorum";
+    case CloseReason::kDiverged: return "diverged";
+    case CloseReason::kReadOnlyEnds: return "read_only_ends";
+    case CloseReason::kSnapshotInstalled: return "snapshot_installed";
+  }
+  return nullptr;
 }
 
 std::map<std::string, uint64_t> refusal_counts(const Stats& stats) {

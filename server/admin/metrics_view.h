@@ -58,13 +58,18 @@ struct FailureCounts {
   uint64_t clones = 0;     // peer connections from a second process with a member's id
 };
 
+// The recent failures of one client, or of all "other" clients, for one reason.
+struct ClientFailures {
+  std::string reason;
+  std::string client;
+  std::string path;
+  uint64_t count = 0;
+};
+
 // The tree on disk.
 struct TreeMetrics {
-  int64_t checkpoint_age_ms = 0;
   uint64_t checkpoint_pending_changes = 0;
   uint64_t checkpoint_pending_bytes = 0;
-  uint64_t used_bytes = 0;
-  uint64_t map_bytes = 0;
 };
 
 // Quantiles are of what has come since: one of everything since the start would hardly move when a
@@ -92,6 +97,7 @@ struct MetricsView {
   std::map<std::string, bool> lasting_locks;  // by path: whether the lock seems abandoned
   uint64_t locks_not_followed = 0;
   FailureCounts failures;
+  std::vector<ClientFailures> recent_failures;
   EarlierMetrics a_minute_ago;
 };
 

@@ -153,11 +153,14 @@ struct Stats {
   Histogram checkpoint_us;
   std::optional<loop::StoredCheckpoint> last_checkpoint;  // of this run
   loop::DueCompaction compaction;
+  loop::StoreUse store = {};
   loop::HistoryStats history;
 };
 
 // As the server log prints it; empty if the server has none yet.
 [[nodiscard]] std::string ensemble_id_of(const Stats& stats);
+// Returns the label of a close in metrics and records, or null if it is not a refusal.
+[[nodiscard]] const char* refusal_of(replica::CloseReason reason);
 // The counters of refused connections, sessions, watches, writes and peers, by reason. Limits on
 // the number of connections are not included.
 [[nodiscard]] std::map<std::string, uint64_t> refusal_counts(const Stats& stats);

@@ -307,7 +307,8 @@ void Server::wire_components(recovery::OpenedData data) {
 }
 
 void Server::serve_monitoring() {
-  meters_.emplace(*replica_, config_.metrics_path_depth, clock_.now().monotonic_us);
+  meters_.emplace(*replica_, config_.metrics_path_depth, config_.max_frame_bytes,
+                  clock_.now().monotonic_us);
   loop_->set_observer(*meters_);
   recorder_.emplace(monitor::Recorder::Parts{config_, record_, log_copy_, *meters_, [this] {
                                                return monitor::Reading{

@@ -112,7 +112,7 @@ bool EventLoop::has_session(ConnectionId id) const {
 void EventLoop::connection_rejected(std::string_view address, uint16_t port,
                                     std::string_view limit) {
   ++rejections_.try_emplace(std::string(limit)).first->second;
-  if (observer_ != nullptr) observer_->client_refused(address);
+  if (observer_ != nullptr) observer_->client_refused(address, limit);
   client_log_.log(now().monotonic_ms(), system::LogLevel::kWarn, "refused connection",
                   {{"limit", limit}, {"peer", peer_text(address, port)}});
 }
@@ -401,7 +401,10 @@ void EventLoop::flush_peer_output(replica::Output& output) {
 }
 
 void EventLoop::send_to_clients(replica::Output& output) {
-  for (const replica::ExpiredSession& expired : output.expired) log_expired(expired);
+  for (const replica::ExpiredSession& expired : output.expired) {
+    log_expired(expired);
+    if (observer_ != nullptr) observer_->session_expired(expired);
+  }
   for (const replica::ClientOutput& client : output.clients) {
     const size_t unsent = net_.send(client.connection, *client.bytes);
     if (unsent > 0) {

@@ -13,6 +13,7 @@ struct Failure {
   enum class Kind : uint8_t {
     kHandshake,  // a client's TLS handshake failed
     kTooLarge,   // a request exceeded jute.maxbuffer
+    kRefused,    // a connection was closed, or one of its requests was delayed
     kClone,      // a second process connected with a member's server id
   };
 
@@ -21,12 +22,14 @@ struct Failure {
   // kHandshake and kClone
   std::string_view address = {};
   std::string_view why = {};
-  std::string_view reason = {};   // kHandshake: one of `kHandshakeFailures`
+  std::string_view reason = {};   // kHandshake: one of `kHandshakeFailures`. kRefused: a literal
   std::string_view subject = {};  // kHandshake: of the certificate, which is not verified
   ServerId server = {};           // kClone
 
-  // kTooLarge
+  // kTooLarge and kRefused
   ConnectionId connection = {};
+
+  // kTooLarge
   int64_t bytes = 0;            // 0: unknown
   std::string_view frame = {};  // as much of a ZooKeeper request as has arrived
 };

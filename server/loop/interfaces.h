@@ -198,7 +198,8 @@ class Observer {
   virtual ~Observer() = default;
   virtual void client_opened(ConnectionId id, std::string_view address, int64_t now_ms) = 0;
   // Over a limit; it was never opened.
-  virtual void client_refused(std::string_view address) = 0;
+  virtual void client_refused(std::string_view address, std::string_view limit) = 0;
+  virtual void session_expired(const replica::ExpiredSession& expired) = 0;
   virtual void note_failure(const Failure& failure) = 0;
   // A request, once it was handled. `answer_bytes`: of its answer; 0: that waits for an earlier
   // request. Returns how many it does not want to see before the next one.
@@ -227,6 +228,12 @@ struct DueCompaction {
   uint64_t needs_bytes = 0;  // of free disk space
 };
 
+struct StoreUse {
+  int64_t checkpoint_age_ms = 0;  // The oldest change that no checkpoint has is this old.
+  uint64_t used_bytes = 0;
+  uint64_t map_bytes = 0;
+};
+
 // A checkpoint that is on disk.
 struct StoredCheckpoint {
   Zxid zxid;
@@ -250,6 +257,7 @@ class TreeStore {
   using Compacted = std::function<void(const Result<>&)>;
   virtual void compact(const Compacted& answer) { answer({}); }
   [[nodiscard]] virtual DueCompaction due_compaction() const { return {}; }
+  [[nodiscard]] virtual StoreUse use(int64_t /*now_ms*/) const { return {}; }
   // Where the tree in use lies; empty: not on a disk.
   [[nodiscard]] virtual std::string path() const = 0;
   // Size of the after-images that are in no checkpoint yet.

@@ -62,6 +62,9 @@ class TreeAdapter final : public TreeStore {
   [[nodiscard]] size_t gathered_entries() const { return gathering_.entries(); }
   // Age of the oldest change that is not in a durable checkpoint; 0: there is none.
   [[nodiscard]] int64_t checkpoint_age_ms(int64_t now_ms) const;
+  [[nodiscard]] StoreUse use(int64_t now_ms) const override {
+    return {checkpoint_age_ms(now_ms), store()->used_bytes(), store()->map_bytes()};
+  }
   [[nodiscard]] std::optional<StoredCheckpoint> last_checkpoint() const override { return last_; }
 
   [[nodiscard]] DueCompaction due_compaction() const override;

@@ -100,7 +100,8 @@ void ClientUsage::write(size_t count, Json& line) const {
                         {"ms", whole_ms(lock_wait->wait_us)},
                         {"waiters", lock_wait->waiters},
                         {"holder", system::hex(lock_wait->holder.value())},
-                        {"heldMs", whole_ms(lock_wait->hold_us)}};
+                        {"heldMs", whole_ms(lock_wait->hold_us)},
+                        {"isLock", true}};  // Earlier versions also recorded elections.
   }
   std::set<std::string_view> named;
   for (const Sketch& sketch : sketches) {

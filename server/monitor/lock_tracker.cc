@@ -4,6 +4,7 @@
 #include <cctype>
 #include <charconv>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "proto/base/path_prefix.h"
@@ -57,15 +58,19 @@ bool is_of_lock_recipe(std::string_view name) {
     return true;
   }
   const std::string_view prefix = name.substr(0, name.size() - kSequenceDigits);
+  if (prefix.ends_with("block-")) return false;  // ClickHouse numbers its inserts that way.
   return prefix.ends_with("lock-") || prefix.ends_with("write-") || prefix.ends_with("__lock__") ||
          prefix.ends_with("__WRIT__");
 }
 
-// Vitess keeps the candidates of its elections in "elections/NAME/locks".
-bool is_real_lock(const std::string& queue, std::string_view contender) {
-  const std::string components = queue + "/";
-  return components.contains("/locks/") && !components.contains("/elections/") &&
-         is_of_lock_recipe(contender);
+// Returns whether the path contains the word in any case, but not as the end of "block" or "clock".
+bool has_word(std::string_view path, std::string_view word) {
+  const auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
+  const auto text = path | std::views::transform(lower) | std::ranges::to<std::string>();
+  for (size_t at = text.find(word); at != std::string::npos; at = text.find(word, at + 1)) {
+    if (word != "lock" || (text[at - 1] != 'b' && text[at - 1] != 'c')) return true;
+  }
+  return false;
 }
 
 // Applications may have a queue for each user or order, so its own name is left out of the label,
@@ -140,7 +145,15 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
     queue.label = labels_.place_of(label_of(path, path_depth_), now_us / 1000);
     labels_.hold(queue.label);
     queue.is_vitess_lock = state::is_vitess_lock_queue(path);
-    queue.is_real_lock = queue.is_vitess_lock || is_real_lock(path, tree.name(slot));
+    queue.path_hash = std::hash<std::string>()(path);
+    // Vitess keeps the candidates of its elections in "elections/NAME/locks".
+    queue.may_be_lock = is_of_lock_recipe(tree.name(slot)) && !has_word(path, "election") &&
+                        !has_word(path, "leader");
+    const auto holds = short_holds_.find(queue.path_hash);
+    const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
+    queue.is_real_lock =
+        queue.is_vitess_lock ||
+        (queue.may_be_lock && (was_lock || has_word(path, "lock") || has_word(path, "mutex")));
   }
   parents_.emplace(id, directory);
   Contender contender;
@@ -175,6 +188,12 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
       ++(is_lost ? stats.lost : stats.released);
       if (contender.since_us) stats.hold_us.add(now_us - *contender.since_us);
     }
+  }
+  if (queue.may_be_lock && !queue.is_real_lock && contender.since_us &&
+      now_us - *contender.since_us < kShortHoldUs &&
+      state.sessions.find(contender.session) != nullptr) {
+    if (short_holds_.size() >= contenders_max_) short_holds_.clear();
+    queue.is_real_lock = ++short_holds_[queue.path_hash] >= kShortHoldsOfLock;
   }
   if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);
   parents_.erase(id);

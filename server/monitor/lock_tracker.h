@@ -6,7 +6,8 @@
 //
 // The standbys of an election and the members of a group wait for as long as all is well, and some
 // elections use the names of a lock recipe. Current waits and holds are therefore reported only for
-// a *real lock*: the queue of a lock recipe in or below a directory `locks`.
+// a *real lock*. That is the queue of a lock recipe whose path says "lock" or "mutex", or whose
+// contenders have often left it quickly, unless the path says "election" or "leader".
 //
 // Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once
@@ -46,6 +47,9 @@ class LockTracker {
   // A label has over 50 series, so there are few labels, and they rarely change.
   static constexpr size_t kPrefixesMax = 16;
   static constexpr int64_t kPrefixIdleMs = 86'400'000;
+  // Leaders and standbys stay, so this many short holds or waits show that a queue is a lock.
+  static constexpr uint32_t kShortHoldsOfLock = 10;
+  static constexpr int64_t kShortHoldUs = 30'000'000;
   // Contenders followed at the same time; further ones are only counted.
   static constexpr size_t kContendersMax = 16'384;
 
@@ -92,6 +96,8 @@ class LockTracker {
   struct Queue {
     std::map<NodeId, Contender> contenders;  // ids ascend as sequence numbers do
     size_t label = 0;
+    size_t path_hash = 0;
+    bool may_be_lock = false;
     bool is_real_lock = false;
     bool is_vitess_lock = false;
   };
@@ -111,6 +117,7 @@ class LockTracker {
   std::unordered_map<NodeId, NodeId> parents_;  // of the contenders
   std::unordered_map<NodeId, Queue> queues_;    // by directory
   std::unordered_map<SessionId, uint32_t> held_;
+  std::unordered_map<size_t, uint32_t> short_holds_;  // The key is the hash of a queue's path.
   std::set<NodeId> etcd_keys_;
   uint64_t not_followed_ = 0;
   int64_t restarted_us_ = 0;

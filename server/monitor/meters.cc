@@ -5,6 +5,8 @@
 
 #include "proto/base/address.h"
 #include "proto/base/path_prefix.h"
+#include "proto/limits.h"
+#include "server/admin/stats.h"
 #include "server/monitor/lock_owner.h"
 #include "server/monitor/request_path.h"
 #include "server/system/clock.h"
@@ -17,7 +19,6 @@ using replica::Connection;
 
 // At least; so a look at few connections happens all at its end.
 constexpr size_t kVisitsPerLook = 10'000;
-constexpr size_t kWhoBytesMax = 128;
 constexpr size_t kFailurePathBytesMax = 256;
 constexpr int64_t kRecordedLockWaitMinUs = 1'000'000;
 
@@ -31,28 +32,46 @@ void keep_greater(ClientUsage::Peak& peak, const replica::Usage::Peak& other,
   if (other.value > peak.value) peak = {other.value, other.op, who};
 }
 
+// Returns null if the close has nothing to do with that particular client.
+const char* failure_of(replica::CloseReason reason) {
+  using enum replica::CloseReason;
+  switch (reason) {
+    case kSessionMoved:
+    case kSessionExpired:
+    case kNoQuorum:
+    case kDiverged:
+    case kReadOnlyEnds:
+    case kSnapshotInstalled: return nullptr;
+    case kAuthenticationFailed: return "login";
+    default: return admin::refusal_of(reason);
+  }
+}
+
 }  // namespace
 
-Meters::Meters(const replica::Replica& replica, int path_depth, int64_t now_us)
+Meters::Meters(const replica::Replica& replica, int path_depth, int32_t max_frame_bytes,
+               int64_t now_us)
     : replica_(replica),
       path_depth_(path_depth),
+      max_frame_bytes_(max_frame_bytes),
       load_(path_depth),
       locks_(std::max(path_depth, 1)) {
   locks_.restart(replica.state(), now_us);
 }
 
-void name_client(const Connection& connection, std::string& name) {
-  name = connection.address;
-  for (const state::AuthId& id : connection.ids) {
-    if (id.scheme == state::kSchemeIp) continue;
-    name.append(" ").append(id.scheme);
-    if (!id.id.empty()) name.append(":").append(replica::without_secret(id.scheme, id.id));
-  }
-  if (name.size() > kWhoBytesMax) name.resize(kWhoBytesMax);
+void Meters::client_refused(std::string_view address, std::string_view limit) {
+  client_usage_.sketches[ClientUsage::kRefused].add(address, 1);
+  client_usage_.failures.add(std::string(limit), std::string(address), 1, {});
 }
 
-void Meters::take_usage(Connection& connection) {
-  name_client(connection, who_);
+// Only the member that had the client's last connection knows who it was.
+void Meters::session_expired(const replica::ExpiredSession& expired) {
+  if (!expired.is_loss || expired.client.empty()) return;
+  client_usage_.failures.add("session_lost", expired.client, 1, {.path = recorded(expired.path)});
+}
+
+void Meters::take_usage(Connection& connection, bool is_dropped) {
+  connection.name_client(who_);
   const replica::Usage usage = std::exchange(connection.usage, {});
   auto& sketches = client_usage_.sketches;
   sketches[ClientUsage::kRequests].add(who_, usage.requests, usage.mostly);
@@ -63,7 +82,7 @@ void Meters::take_usage(Connection& connection) {
   keep_greater(client_usage_.slowest_us, usage.slowest_us, who_);
   keep_greater(client_usage_.largest_bytes, usage.largest_bytes, who_);
   load_.used(connection.id, usage.requests, usage.bytes_in);
-  if (usage.denied.count > 0) note_denied(usage.denied);
+  for (const replica::Usage::Failed& failed : usage.failed) note_failed(failed, is_dropped);
 }
 
 std::string Meters::recorded(std::string_view path) const {
@@ -71,13 +90,31 @@ std::string Meters::recorded(std::string_view path) const {
   return std::string(first_components(path, path_depth_).substr(0, kFailurePathBytesMax));
 }
 
-void Meters::note_denied(const replica::Usage::Denied& denied) {
-  const std::string_view op = name_of_op(denied.op);
-  const std::string_view path = path_in_body(denied.op, denied.body);
-  failure_counts_.denied += denied.count;
-  client_usage_.failures.add("noAuth", who_, denied.count, {.op = op, .path = recorded(path)});
-  log_.log(system::coarse_ms(), system::LogLevel::kInfo, "denied a request",
-           {{"client", who_}, {"operation", op}, {"path", path}, {"times", denied.count}});
+void Meters::note_failed(const replica::Usage::Failed& failed, bool is_dropped) {
+  const std::string_view op = failed.op == 0 ? std::string_view() : name_of_op(failed.op);
+  const std::string_view path = path_in_body(failed.op, failed.body);
+  Failures::Details details{.op = op, .path = recorded(path), .bytes = failed.reply_bytes};
+  if (failed.reason == replica::Usage::kLargeReply) {
+    // A limit that was raised on the servers may have been forgotten in a client.
+    if (is_dropped && failed.reply_bytes > limits::kMaxFrameBytes) {
+      details.why = "disconnected";
+    } else if (failed.reply_bytes < limits::large_reply_bytes(max_frame_bytes_)) {
+      return;
+    }
+  }
+  client_usage_.failures.add(std::string(failed.reason), who_, failed.count, std::move(details));
+  if (failed.op == 0) return;
+  const bool is_denied = failed.reason == replica::Usage::kDenied;
+  if (is_denied) failure_counts_.denied += failed.count;
+  const std::string_view message = is_denied                ? "denied a request"
+                                   : failed.reply_bytes > 0 ? "sent a large reply"
+                                                            : "refused a request";
+  log_.log(system::coarse_ms(), system::LogLevel::kInfo, message,
+           {{"client", who_},
+            {"operation", op},
+            {"path", path},
+            {"times", failed.count},
+            {"reason", failed.reason}});
 }
 
 void Meters::note_failure(const loop::Failure& failure) {
@@ -86,19 +123,30 @@ void Meters::note_failure(const loop::Failure& failure) {
     case loop::Failure::Kind::kHandshake:
       who_ = failure.address;
       if (!failure.subject.empty()) who_.append(" x509:").append(failure.subject);
-      failures.add("tls." + std::string(failure.reason), who_.substr(0, kWhoBytesMax), 1,
+      failures.add("tls." + std::string(failure.reason),
+                   who_.substr(0, replica::kClientNameBytesMax), 1,
                    {.why = std::string(failure.why)});
       return;
     case loop::Failure::Kind::kTooLarge: {
       const Connection* const connection = find(failure.connection);
       if (connection == nullptr) return;
-      name_client(*connection, who_);
+      connection->name_client(who_);
       const int32_t op = op_in_request(failure.frame);
       ++failure_counts_.oversized;
       failures.add("tooLarge", who_, 1,
                    {.op = op == 0 ? std::string_view() : name_of_op(op),
                     .path = recorded(path_in_request(failure.frame)),
                     .bytes = failure.bytes});
+      return;
+    }
+    case loop::Failure::Kind::kRefused: {
+      Connection* const connection = find(failure.connection);
+      // A connect request that times out while it waits for a leader says nothing of its client.
+      if (connection == nullptr || connection->phase == Connection::Phase::kHeld ||
+          connection->phase == Connection::Phase::kConnecting) {
+        return;
+      }
+      connection->usage.fail(failure.reason);
       return;
     }
     case loop::Failure::Kind::kClone: {
@@ -146,11 +194,12 @@ std::map<std::string, bool> Meters::lasting_locks(size_t count, Moment now) cons
 
 void Meters::client_closes(ConnectionId id) {
   if (Connection* const connection = find(id)) {
-    take_usage(*connection);
+    if (const char* reason = failure_of(connection->close_reason)) connection->usage.fail(reason);
+    const bool is_dropped =
+        connection->phase == Connection::Phase::kLive && !connection->close_requested;
+    take_usage(*connection, is_dropped);
     // The server that expires this session does not know whose it was.
-    if (connection->phase == Connection::Phase::kLive && !connection->close_requested) {
-      client_usage_.sketches[ClientUsage::kLeft].add(who_, 1);
-    }
+    if (is_dropped) client_usage_.sketches[ClientUsage::kLeft].add(who_, 1);
   }
   load_.closed(id);
 }

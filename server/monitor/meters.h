@@ -20,22 +20,18 @@
 
 namespace topod::monitor {
 
-// Sets `name` to the client's address and authenticated identities, without secrets.
-void name_client(const replica::Connection& connection, std::string& name);
-
 class Meters final : public loop::Observer {
  public:
   static constexpr int64_t kLookMs = 5'000;
 
   // `path_depth`: leading components by which paths are grouped; 0: load is not grouped by path.
-  Meters(const replica::Replica& replica, int path_depth, int64_t now_us);
+  Meters(const replica::Replica& replica, int path_depth, int32_t max_frame_bytes, int64_t now_us);
 
   void client_opened(ConnectionId id, std::string_view address, int64_t now_ms) override {
     load_.opened(id, address, now_ms);
   }
-  void client_refused(std::string_view address) override {
-    client_usage_.sketches[ClientUsage::kRefused].add(address, 1);
-  }
+  void client_refused(std::string_view address, std::string_view limit) override;
+  void session_expired(const replica::ExpiredSession& expired) override;
   void note_failure(const loop::Failure& failure) override;
   uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
     load_.request(frame, now_ms, answer_bytes);
@@ -70,8 +66,9 @@ class Meters final : public loop::Observer {
  private:
   // False: all have been visited.
   bool visit_next();
-  void take_usage(replica::Connection& connection);
-  void note_denied(const replica::Usage::Denied& denied);
+  // `is_dropped` means that the client has disconnected without closing its session.
+  void take_usage(replica::Connection& connection, bool is_dropped = false);
+  void note_failed(const replica::Usage::Failed& failed, bool is_dropped);
   // Null if it has closed.
   [[nodiscard]] replica::Connection* find(ConnectionId id) const;
   // As much of a path as the flight recorder may show.
@@ -79,6 +76,7 @@ class Meters final : public loop::Observer {
 
   const replica::Replica& replica_;
   int path_depth_;
+  int32_t max_frame_bytes_;
   LoadMeter load_;
   LockTracker locks_;
   ClientUsage client_usage_;

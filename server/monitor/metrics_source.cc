@@ -8,6 +8,8 @@ namespace {
 constexpr size_t kLongLockWaitsMax = 10;
 constexpr size_t kLastingLocksMax = 10;
 constexpr int64_t kLongLockWaitMinUs = 60'000'000;
+// Each reason has a time series for this many clients.
+constexpr size_t kFailingClientsMax = 3;
 
 std::vector<admin::LoadMetrics> load_of(const BoundedLabels<LoadMeter::Load>& labels) {
   std::vector<admin::LoadMetrics> loads;
@@ -53,12 +55,8 @@ admin::MetricsView MetricsSource::view() const {
   view.stalled_ms = recorder.stalled_ms();
   view.rejections = loop.rejections();
   const Moment now = view.stats.now;
-  const std::shared_ptr<const storage::Store> store = tree.store();
-  view.tree = {.checkpoint_age_ms = tree.checkpoint_age_ms(now.monotonic_ms()),
-               .checkpoint_pending_changes = tree.gathered_entries(),
-               .checkpoint_pending_bytes = tree.pending_bytes(),
-               .used_bytes = store->used_bytes(),
-               .map_bytes = store->map_bytes()};
+  view.tree = {.checkpoint_pending_changes = tree.gathered_entries(),
+               .checkpoint_pending_bytes = tree.pending_bytes()};
   const bool is_leader = view.stats.role == admin::Role::kStandalone || view.stats.leading;
   view.by_address = load_of(meters.load().addresses());
   view.by_path = load_of(meters.load().prefixes());
@@ -71,6 +69,7 @@ admin::MetricsView MetricsSource::view() const {
   }
   if (view.stats.is_serving) view.lasting_locks = meters.lasting_locks(kLastingLocksMax, now);
   view.failures = meters.failure_counts();
+  view.recent_failures = recorder.recent_failures().most_frequent(kFailingClientsMax);
   view.locks_not_followed = meters.locks().not_followed();
   return view;
 }

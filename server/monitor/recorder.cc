@@ -17,6 +17,7 @@ using system::Event;
 using system::LogLevel;
 
 constexpr int64_t kMinuteMs = 60'000;
+constexpr size_t kRecentMinutes = 10;
 // Rates over less would be chance.
 constexpr int64_t kLookMinMs = 1'000;
 // Of each measure. A look is not kept, so it can tell more.
@@ -88,6 +89,8 @@ void Recorder::end_look(bool ends_minute) {
     parts_.log_copy.end_minute();
     minute_before_ = {std::exchange(minute_began_, now).stats,
                       std::exchange(minute_traffic_, parts_.meters.load().traffic())};
+    earlier_failures_.push_back(std::move(minute_.client_usage.failures));
+    if (earlier_failures_.size() >= kRecentMinutes) earlier_failures_.pop_front();
     minute_ = {};
   } else {
     minute["open"] = true;
@@ -95,6 +98,13 @@ void Recorder::end_look(bool ends_minute) {
   parts_.record.set_minute(record::line_of(minute), ends_minute);
   look_began_ = std::move(now);
   plan_look();
+}
+
+Failures Recorder::recent_failures() const {
+  Failures all;
+  for (const Failures& minute : earlier_failures_) all.add(minute);
+  all.add(minute_.client_usage.failures);
+  return all;
 }
 
 void Recorder::stop() {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -47,6 +48,8 @@ class Recorder {
 
   // How it was one to two minutes ago, or at the start.
   [[nodiscard]] const admin::EarlierMetrics& a_minute_ago() const { return minute_before_; }
+  // Returns the failures of the last ten minutes, up to the end of the last look.
+  [[nodiscard]] Failures recent_failures() const;
   // Returns the length of all stalls since the start.
   [[nodiscard]] int64_t stalled_ms() const { return stalled_ms_; }
 
@@ -61,6 +64,7 @@ class Recorder {
   Period minute_;
   LoadMeter::Traffic minute_traffic_;  // at its beginning
   admin::EarlierMetrics minute_before_;
+  std::deque<Failures> earlier_failures_;  // Each is of one minute, and the oldest comes first.
   std::string last_look_;
   Moment ticked_;
   std::optional<int64_t> ticked_cpu_us_;

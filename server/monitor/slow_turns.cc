@@ -26,7 +26,7 @@ std::string client_of(const replica::Replica& replica, ConnectionId id) {
   std::string client;
   for (const auto* connections : {&replica.clients().by_id(), &replica.etcd().by_id()}) {
     const auto found = connections->find(id);
-    if (found != connections->end()) name_client(*found->second, client);
+    if (found != connections->end()) found->second->name_client(client);
   }
   return client;
 }

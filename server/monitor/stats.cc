@@ -194,6 +194,7 @@ admin::Stats Administration::stats() const {
       .checkpoint_us = tree_.checkpoint_durations_us(),
       .last_checkpoint = tree_.last_checkpoint(),
       .compaction = tree_.due_compaction(),
+      .store = tree_.use(clock_.now().monotonic_ms()),
       .history = history_ ? history_() : loop::HistoryStats{},
   };
 }

@@ -1,4 +1,4 @@
-// Stats of connections and their requests. Plain data.
+// Stats of connections and their requests. Pure.
 #pragma once
 
 #include <algorithm>
@@ -6,10 +6,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/codes.h"
-#include "proto/jute.h"
-#include "proto/records.h"
 
 namespace topod::replica {
 
@@ -51,13 +50,18 @@ struct Usage {
       if (its_value > value) *this = {its_value, its_op};
     }
   };
-  // Requests that were answered with NoAuth or PermissionDenied.
-  struct Denied {
-    static constexpr size_t kBodyBytesMax = 512;  // enough for a path
+  // The requests that were refused, or were troublesome, for one reason.
+  struct Failed {
+    static constexpr size_t kBodyBytesMax = 512;  // This is enough for a path.
+    std::string_view reason;                      // It is a literal.
     uint64_t count = 0;
-    int32_t op = 0;    // of the latest
-    std::string body;  // the beginning of the latest, if it is known
+    // The rest describes the latest of these requests, as far as it is known.
+    int32_t op = 0;
+    std::string body = {};
+    int64_t reply_bytes = 0;
   };
+  static constexpr std::string_view kDenied = "noAuth";
+  static constexpr std::string_view kLargeReply = "large_reply";
 
   uint64_t requests = 0;
   uint64_t bytes_in = 0;
@@ -65,7 +69,7 @@ struct Usage {
   int64_t znodes = 0;  // by which its writes have made the tree grow
   Peak slowest_us;
   Peak largest_bytes;
-  Denied denied;
+  std::vector<Failed> failed;
   // The operation of more than half of the requests, if there is one (Boyer and Moore's vote).
   int32_t mostly = 0;
   uint32_t lead = 0;
@@ -84,25 +88,11 @@ struct Usage {
     slowest_us.note(op, latency_us);
     largest_bytes.note(op, bytes);
   }
-  void deny(int32_t op, std::string_view body) {
-    ++denied.count;
-    denied.op = op;
-    denied.body = body.substr(0, Denied::kBodyBytesMax);
-  }
-  // Notes the outcome of a ZooKeeper write. A multi reports its error in the body of its reply.
-  void note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply) {
-    if (error == ErrorCode::kNoAuth) return deny(static_cast<int32_t>(op), body);
-    if (op != OpCode::kMulti) return;
-    JuteReader in(reply);
-    MultiHeader result;
-    for (result.read(in); in.ok() && !result.done; result.read(in)) {
-      if (result.type != static_cast<int32_t>(OpCode::kError)) return;
-      if (in.read_int() == static_cast<int32_t>(ErrorCode::kNoAuth)) {
-        return deny(static_cast<int32_t>(op), body);
-      }
-      body = {};  // it begins with the path of an operation that was allowed
-    }
-  }
+  Failed& fail(std::string_view reason, int32_t op = 0, std::string_view body = {});
+  // Each of these ignores the errors that recipes expect, such as NoNode and BadVersion.
+  void note_error(OpCode op, std::string_view body, ErrorCode error);
+  void note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply);
+  void note_etcd_status(int32_t op, std::string_view body, int32_t code);
 };
 
 // Sums over all connections since start, or since `reset`.

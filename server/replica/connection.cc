@@ -6,8 +6,19 @@
 #include <utility>
 
 #include "proto/limits.h"
+#include "server/replica/audit_event.h"
 
 namespace topod::replica {
+
+void Connection::name_client(std::string& name) const {
+  name = address;
+  for (const state::AuthId& one : ids) {
+    if (one.scheme == state::kSchemeIp) continue;
+    name.append(" ").append(one.scheme);
+    if (!one.id.empty()) name.append(":").append(without_secret(one.scheme, one.id));
+  }
+  if (name.size() > kClientNameBytesMax) name.resize(kClientNameBytesMax);
+}
 
 int64_t growth_by(const state::Effects& effects) {
   int64_t znodes = 0;

@@ -77,6 +77,9 @@ struct Outstanding {
   size_t bytes = 0;
 };
 
+// A client's name in monitoring is cut to this length.
+inline constexpr size_t kClientNameBytesMax = 128;
+
 // Returns the client that has this identity.
 [[nodiscard]] ClientId client_of(std::string_view scheme, std::string_view id);
 // Returns which of a connection's identities names its client. The address is the first identity,
@@ -121,6 +124,7 @@ struct Connection {
   uint16_t port = 0;
   state::Secret fresh_secret{};         // for the session it may create
   bool answers_with_read_only = false;  // its connect request had the flag
+  bool limits_replies = false;          // The client may disconnect at a large reply.
   // Only this server knows its session.
   bool is_local = false;
   // Likewise, and it cannot write: it is served without a quorum.
@@ -179,6 +183,8 @@ struct Connection {
   Usage usage;
 
   [[nodiscard]] fairness::Requester requester() const { return {client, id}; }
+  // Sets `name` to the client's address and authenticated identities, without secrets.
+  void name_client(std::string& name) const;
   [[nodiscard]] LastUser user() const { return {client, connected_wall_ms}; }
   // Returns true if the memory of all members, and the client's share of it, admit any write.
   [[nodiscard]] bool has_room(zab::MemorySpace space) const {

@@ -1,6 +1,7 @@
 replica_sources = files(
   'audit_event.cc',
   'client_bytes.cc',
+  'client_stats.cc',
   'confinement.cc',
   'connection.cc',
   'forwarding.cc',

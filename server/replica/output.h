@@ -53,7 +53,7 @@ struct ClientOutput {
   std::optional<OpCode> undecodable = {};
 };
 
-// A session whose expiry was applied; for the log.
+// A session or lease whose expiry was applied, for the log and for monitoring.
 struct ExpiredSession {
   SessionId session;
   int32_t timeout_ms = 0;
@@ -61,6 +61,10 @@ struct ExpiredSession {
   // Of its last connection, if that was to this server; else empty.
   std::string address = {};
   uint16_t port = 0;
+  std::string client = {};  // See `Connection::name_client`.
+  // The client has lost something: a lock, an ephemeral znode, or a session that it still used.
+  bool is_loss = false;
+  std::string path = {};  // This is the directory of a lock, or else one of the znodes.
 };
 
 struct Output : zab::Output {

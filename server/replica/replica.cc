@@ -5,6 +5,8 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mutants.h"
+#include "server/state/etcd/changes.h"
+#include "server/state/path.h"
 #include "server/state/takeover.h"
 
 namespace topod::replica {
@@ -16,6 +18,21 @@ constexpr int64_t kReadOnlyAfterMs = 2'000;
 constexpr int64_t kMissesLeaderAfterMs = 2'000;
 // A new ensemble with an older or an absent member cannot complete its founding. It serves anyway.
 constexpr int64_t kFoundingMaxMs = 3'000;
+// Returns the directory of a lock that an expired session had, or else one of its znodes.
+std::string_view lost_path(const state::Effects& effects) {
+  constexpr size_t kSequenceDigits = 10;
+  std::string_view any;
+  for (const state::TreeEvent& event : effects.events) {
+    if (event.owner != effects.closed_session) continue;
+    any = effects.path_of(event);
+    // The name of a contender ends in a sequence number or in a lease id.
+    if (any.size() - any.find_last_not_of("0123456789abcdef") > kSequenceDigits) {
+      return state::parent_path(any);
+    }
+  }
+  return any;
+}
+
 }  // namespace
 
 Replica::Replica(ReplicaConfig config, state::State state, Incarnation incarnation)
@@ -462,6 +479,14 @@ void Replica::evaluate_expiry(Zxid zxid) {
   }
   evaluate(zxid);
   if (effects_.closed_session != SessionId{}) {
+    if (state::is_lease(effects_.closed_attachment)) {
+      expired.is_loss = state::ends_session_or_lock(effects_);
+      const auto renewal = etcd_.renewals().find(id);
+      const Connection* const owner =
+          renewal == etcd_.renewals().end() ? nullptr : etcd_.find(renewal->second.connection);
+      if (owner != nullptr) owner->name_client(expired.client);
+    }
+    if (!expired.client.empty()) expired.path = lost_path(effects_);
     output_.expired.push_back(std::move(expired));
     return;
   }

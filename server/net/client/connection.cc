@@ -118,7 +118,7 @@ void ClientConnection::process_frames() {
         is_in_large_frame_ = false;
         if (is_limited) listener_.asked(*this);
         if (std::exchange(is_late_, false)) {
-          ++listener_.stats().delayed_requests;
+          listener_.note_refusal(id_, ClientListener::Refusal::kRateLimit);
           paused_since_ms_ = -1;
         }
         if (!listener_.handler().client_frame(id_, next.frame)) paused_ = true;
@@ -202,7 +202,7 @@ bool ClientConnection::process_word() {
     } else if (listener_.etcd().is_served()) {
       listener_.begin_etcd(*this, std::move(wire_), pending);
     } else {
-      ++listener_.stats().bad_frames;
+      listener_.note_refusal(id_, ClientListener::Refusal::kBadFrame);
       fail(
           "first bytes are HTTP/2, probably from an etcd client: the etcd API needs "
           "featureLevelMax=3 or higher");
@@ -231,7 +231,7 @@ void ClientConnection::begin_tls() {
     listener_.begin_tls(*this, std::move(wire_.socket()), reader_.pending());
     return;
   }
-  ++listener_.stats().bad_frames;
+  listener_.note_refusal(id_, ClientListener::Refusal::kBadFrame);
   fail("first bytes are a TLS handshake, but this is a plain-text port");
 }
 
@@ -241,8 +241,10 @@ void ClientConnection::bad_frame(int32_t length) {
                                       .connection = id_,
                                       .bytes = length,
                                       .frame = reader_.pending().substr(sizeof length)});
+    ++listener_.stats().bad_frames;
+  } else {
+    listener_.note_refusal(id_, ClientListener::Refusal::kBadFrame);
   }
-  ++listener_.stats().bad_frames;
   fail(any_frame_
            ? "frame length " + std::to_string(length) + " is not between 1 and " +
                  std::to_string(listener_.options().max_frame_bytes) + " (jute.maxbuffer)"
@@ -268,7 +270,7 @@ bool ClientConnection::settle_unsent() {
   // The answer to a word is the last thing to be sent, however long it is. The other long answers
   // are only made while there is room for them.
   if (!closing() && own_unsent_bytes() > listener_.options().max_unsent_bytes) {
-    ++listener_.stats().slow_readers_closed;
+    listener_.note_refusal(id_, ClientListener::Refusal::kSlowReader);
     fail("client does not read: " + std::to_string(unsent_bytes()) + " bytes unsent");
     return false;
   }
@@ -352,7 +354,7 @@ std::optional<std::string> ClientConnection::overdue(int64_t now_ms) {
   }
   const int64_t timeout_ms = listener_.options().sessionless_timeout_ms;
   if (now_ms - opened_ms_ >= timeout_ms && !listener_.handler().has_session(id_)) {
-    ++listener_.stats().sessionless_closed;
+    listener_.note_refusal(id_, ClientListener::Refusal::kNoSession);
     return "no session within " + std::to_string(timeout_ms) + " ms";
   }
   if (lives_unread(now_ms)) {

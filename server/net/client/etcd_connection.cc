@@ -134,7 +134,7 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
   if (listener_.options().max_requests_per_second > 0) {
     listener_.asked(*this);
     if (!listener_.may_ask(*this)) {
-      ++listener_.stats().delayed_requests;
+      listener_.note_refusal(id_, ClientListener::Refusal::kRateLimit);
       listener_.slow_down(shared_from_this());
       return false;
     }
@@ -326,7 +326,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   }
   if (!session_->is_greeted()) {
     if (now_ms - opened_ms_ < listener_.options().sessionless_timeout_ms) return std::nullopt;
-    ++listener_.stats().sessionless_closed;
+    listener_.note_refusal(id_, ClientListener::Refusal::kNoSession);
     return "the client sent no request in time";
   }
   if (session_->answer_held_ping()) send_in_turn();

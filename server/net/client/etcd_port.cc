@@ -76,7 +76,7 @@ void EtcdPort::note_too_large(const EtcdConnection& connection) {
 
 void EtcdPort::note_end(const EtcdConnection& connection, std::string_view error) {
   if (error.empty()) return;
-  ++listener_.stats().bad_frames;
+  listener_.note_refusal(connection.id(), ClientListener::Refusal::kBadFrame);
   log_close(connection, "HTTP/2: " + std::string(error));
 }
 
@@ -90,7 +90,7 @@ void EtcdPort::note_calls_limit(const EtcdConnection& connection) {
 }
 
 void EtcdPort::note_unread_watches(const EtcdConnection& connection) {
-  ++listener_.stats().slow_readers_closed;
+  listener_.note_refusal(connection.id(), ClientListener::Refusal::kSlowReader);
   log_.log(system::coarse_ms(), system::LogLevel::kWarn,
            "ended the watches of an etcd client that does not read its events. Check that client, "
            "or raise maxUnsentBytes and maxUnsentBytesTotal",

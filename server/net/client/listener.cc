@@ -440,8 +440,22 @@ void ClientListener::close_slowest_readers() {
   }
 }
 
+void ClientListener::note_refusal(ConnectionId id, Refusal refusal) {
+  const auto note = [&](uint64_t& counter, std::string_view reason) {
+    ++counter;
+    handler_->note_failure(
+        {.kind = loop::Failure::Kind::kRefused, .reason = reason, .connection = id});
+  };
+  switch (refusal) {
+    case Refusal::kBadFrame: return note(stats_.bad_frames, "bad_frame");
+    case Refusal::kNoSession: return note(stats_.sessionless_closed, "no_session_in_time");
+    case Refusal::kSlowReader: return note(stats_.slow_readers_closed, "slow_reader");
+    case Refusal::kRateLimit: return note(stats_.delayed_requests, "rate_limit");
+  }
+}
+
 std::string ClientListener::slow_reader(const ClientSocket& socket) {
-  ++stats_.slow_readers_closed;
+  note_refusal(socket.id(), Refusal::kSlowReader);
   return "client does not read: " + std::to_string(socket.unsent_bytes()) + " of all " +
          std::to_string(stats_.unsent_bytes) + " bytes unsent";
 }

@@ -82,6 +82,9 @@ class ClientListener final : public loop::ClientNet {
   // For its connections.
   [[nodiscard]] const ClientOptions& options() const { return options_; }
   [[nodiscard]] loop::ClientPortStats& stats() { return stats_; }
+  enum class Refusal : uint8_t { kBadFrame, kNoSession, kSlowReader, kRateLimit };
+  // Counts the refusal, and tells monitoring whose it is. The connection must still be open.
+  void note_refusal(ConnectionId id, Refusal refusal);
   [[nodiscard]] loop::ClientHandler& handler() { return *handler_; }
   // `reason`: for the log; empty: nothing was wrong.
   void failed(ClientSocket& socket, std::string_view reason);

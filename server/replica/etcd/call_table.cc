@@ -29,8 +29,9 @@ void EtcdCallTable::answered(const EtcdStream& stream) {
 
 void EtcdCallTable::end(const EtcdStream& stream, EtcdStatus status) {
   if (!calls_.contains(stream)) return;
-  if (status.code == etcd::kPermissionDenied) {
-    connections.find(stream.connection)->usage.deny(usage_op_of(calls_.at(stream).method), {});
+  if (status.code != 0) {
+    connections.find(stream.connection)
+        ->usage.note_etcd_status(usage_op_of(calls_.at(stream).method), {}, status.code);
   }
   answers_.end(stream, std::move(status));
   cancel(stream);

@@ -304,9 +304,7 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
   Usage& usage = connection.usage;
   usage.slowest_us.note(usage_op_of(call.method), took_us);
   usage.znodes += growth_by(effects);
-  if (effects.etcd_code == etcd::kPermissionDenied) {
-    usage.deny(usage_op_of(call.method), entry.etcd_write().body());
-  }
+  usage.note_etcd_status(usage_op_of(call.method), entry.etcd_write().body(), effects.etcd_code);
   if (is_queued) {
     locks_.queued(stream, entry.etcd_write(), effects.body, now_);
     return answer_locks();

@@ -88,7 +88,11 @@ void RequestHandler::execute(Connection& connection, const RequestHeader& header
   }
   replies_.finish(connection, place, xid, op, arrived_us);
   replies_.count_request(connection, op, arrived_us, error);
-  if (error == ErrorCode::kNoAuth) connection.usage.deny(header.op, body);
+  if (error != ErrorCode::kOk) connection.usage.note_error(op, body, error);
+  if (const int64_t bytes = replies_.stats().last_reply_bytes;
+      bytes >= limits::large_reply_bytes(limits::kMaxFrameBytes) && connection.limits_replies) {
+    connection.usage.fail(Usage::kLargeReply, header.op, body).reply_bytes = bytes;
+  }
   // Events that setWatches fires at once are sent before its reply.
   if (!events_.empty()) connection.out.own.insert(place, events_);
 }
@@ -97,7 +101,7 @@ void RequestHandler::deny(Connection& connection, const PendingRequest& request,
                           std::string_view body) {
   if (is_write(request.op)) refuse(connection, request.op, body, ErrorCode::kNoAuth);
   const ErrorCode error = Confinement::error_for(request.op, body);
-  if (error == ErrorCode::kNoAuth) connection.usage.deny(static_cast<int32_t>(request.op), body);
+  connection.usage.note_error(request.op, body, error);
   replies_.answer(connection, request, error, {});
 }
 
@@ -138,8 +142,10 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
     if (is_forbidden(connection, op)) return refuse(connection, op, body, ErrorCode::kNoAuth);
     if (must_not_own(connection, op, body)) return refuse_ephemeral(op, body, out);
     RequestStats& stats = replies_.requests();
-    ++(has_memory_for(connection, op, body) ? stats.writes_without_room
-                                            : stats.writes_without_memory);
+    const bool has_memory = has_memory_for(connection, op, body);
+    ++(has_memory ? stats.writes_without_room : stats.writes_without_memory);
+    connection.usage.fail(has_memory ? "write_without_disk_space" : "write_without_memory",
+                          static_cast<int32_t>(op), body);
     return refuse(connection, op, body, ErrorCode::kSystemError);
   }
   if (pieces_ && piece_reader_ == connection.id) {

@@ -19,6 +19,8 @@ bool SessionRequests::connect(Connection& connection, std::string_view bytes) {
     return false;
   }
   connection.answers_with_read_only = request.has_read_only;
+  // Go's clients omit the flag, and accept replies of any size.
+  connection.limits_replies = request.has_read_only && request.password != kAnyReplySizePassword;
   connection.is_legacy = state::is_legacy_client(request);
   if (connection.is_legacy) {
     std::ranges::copy(state::kLegacyPasswordStart, connection.fresh_secret.begin());
@@ -341,8 +343,9 @@ void SessionRequests::connection_closed(const Connection& connection) {
     return;
   }
   forget_peer(session->id);
-  last_peers_[session->id] = {connection.address, connection.port, connection.user(),
-                              connection.tenant};
+  Peer& peer = last_peers_[session->id] = {connection.address, connection.port, connection.user(),
+                                           connection.tenant};
+  connection.name_client(peer.name);
   if (connection.tenant != nullptr) connection.tenant->count_session();
 }
 
@@ -377,10 +380,13 @@ ExpiredSession SessionRequests::describe(const state::Session& session) const {
   if (connection != nullptr) {
     result.address = connection->address;
     result.port = connection->port;
+    connection->name_client(result.client);
   } else if (const auto last = last_peers_.find(session.id); last != last_peers_.end()) {
     result.address = last->second.address;
     result.port = last->second.port;
+    result.client = last->second.name;
   }
+  result.is_loss = connection != nullptr || result.ephemerals > 0;
   return result;
 }
 

@@ -107,6 +107,7 @@ class SessionRequests {
     uint16_t port = 0;
     LastUser user;
     Tenant* tenant = nullptr;
+    std::string name = {};
   };
   std::map<SessionId, Peer> last_peers_;    // of sessions that were here and have no connection
   std::map<SessionId, ConnectionId> left_;  // open ones, whose sessions are at other servers

@@ -103,6 +103,10 @@ TEST_F(LockTrackerTest, OnlyARealLockHasALongWaitOrHold) {
       {"/jobs/locks", "", true},
       {"/locks/user1", "_c_0a1b-lock-", true},
       {"/app/locks/orders/7", "0a1b__lock__", true},
+      {"/app/jobLock", "_c_0a1b-lock-", true},
+      {"/mutex/a", "0a1b__lock__", true},
+      {"/app/leader-lock", "_c_0a1b-lock-", false},
+      {"/locks/numbers", "block-", false},
       {"/locks/table", "_c_0a1b-__WRIT__", true},
       {"/vitess/global/elections/vtorc/locks", "", false},
       {"/druid/coordinator/_COORDINATOR", "_c_0a1b-latch-", false},
@@ -124,6 +128,23 @@ TEST_F(LockTrackerTest, OnlyARealLockHasALongWaitOrHold) {
     leave(first);
     leave(second);
   }
+}
+
+TEST_F(LockTrackerTest, AQueueThatIsOftenReleasedQuicklyIsALockUnderAnyName) {
+  const auto is_reported = [&] {
+    const std::string holder = contend("0a1b__lock__", "/billing/nightly");
+    const std::string waiter = contend("0a1b__lock__", "/billing/nightly");
+    now_us_ += LockTracker::kShortHoldUs;
+    const bool waits = !longest(1, kSecond).empty();
+    leave(waiter);
+    leave(holder);
+    return waits;
+  };
+  for (uint32_t hold = 0; hold < LockTracker::kShortHoldsOfLock; ++hold) {
+    EXPECT_FALSE(is_reported()) << hold;
+    leave(contend("0a1b__lock__", "/billing/nightly"));
+  }
+  EXPECT_TRUE(is_reported());
 }
 
 TEST_F(LockTrackerTest, TheLocksOfOneDirectoryShareALabel) {

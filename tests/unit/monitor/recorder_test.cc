@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <nlohmann/json.hpp>
 
@@ -68,7 +69,7 @@ class RecorderTest : public testing::Test, system::Clock {
   replica::ReplicaDriver driver_;
   record::RecorderStore record_;
   record::LogCopy log_copy_{record_, *this, 3};
-  Meters meters_{driver_.replica(), 3, 0};
+  Meters meters_{driver_.replica(), 3, limits::kMaxFrameBytes, 0};
   Recorder recorder_{{config_, record_, log_copy_, meters_, [this] { return read(); }}};
 };
 
@@ -139,7 +140,7 @@ TEST_F(RecorderTest, WhatIsHeldIsNotAddedUpAndAClientIsNamedWithoutItsSecret) {
   }
   driver_.flush();
   meters_.state_replaced(driver_.replica().state(), 0);
-  meters_.client_refused("10.0.0.9");
+  meters_.client_refused("10.0.0.9", "maxClientCnxns");
   pass(60'000);
   const Json minute = with("s").at(0);
   const Json client = client_in(minute, "10.0.0.1 digest:report");
@@ -170,9 +171,40 @@ TEST_F(RecorderTest, DeniedRequestsAreRecordedWithClientAndTruncatedPath) {
   EXPECT_EQ(failure().at("path"), "/a/b/c");
   ask(state::multi({state::set_data("/a", ""), state::set_data("/a/b/c/d", "")}));
   ask(state::multi({state::set_data("/absent", "")}));
-  EXPECT_EQ(failure().dump(), R"({"what":"noAuth","who":"10.0.0.1","count":1,"op":"multi"})");
+  EXPECT_EQ(failure().dump(),
+            R"({"what":"noAuth","who":"10.0.0.1","count":1,"op":"setData","path":"/a/b/c"})");
   EXPECT_EQ(with("open").at(0).at("failures").at(0).at("count"), 4);
   EXPECT_EQ(meters_.failure_counts().denied, 4U);
+}
+
+TEST_F(RecorderTest, OnlyErrorsThatNoRecipeExpectsAreFailures) {
+  const ConnectionId id = connect("10.0.0.1");
+  for (const state::Request& request :
+       {state::create("/a"), state::create("/a"), state::set_data("/absent", ""),
+        state::create("/a/b", "", {.acl = {{kPermAll, "auth", ""}}})}) {
+    driver_.request(id, 1, request.op, request.body);
+    driver_.flush();
+  }
+  pass(5'000);
+  EXPECT_EQ(with("look").at(0).at("failures").dump(),
+            R"([{"what":"invalid_acl","who":"10.0.0.1","count":1,"op":"create","path":"/a/b"}])");
+}
+
+TEST_F(RecorderTest, TheMetricsHaveTheMainClientsOfTheLastTenMinutes) {
+  for (const char* address : {"a", "a", "b", "c"}) meters_.client_refused(address, "maxCnxns");
+  meters_.session_expired({.session = {}, .client = "a", .is_loss = true, .path = "/a/b/c/d"});
+  meters_.session_expired({.session = {}, .client = "b", .is_loss = false});
+  const auto recent = [&] {
+    std::string text;
+    for (const auto& one : recorder_.recent_failures().most_frequent(1)) {
+      text += fmt::format("{} {} {} {}; ", one.reason, one.client, one.path, one.count);
+    }
+    return text;
+  };
+  pass(590'000);
+  EXPECT_EQ(recent(), "maxCnxns a  2; maxCnxns other  2; session_lost a /a/b/c 1; ");
+  pass(15'000);
+  EXPECT_EQ(recent(), "");
 }
 
 TEST_F(RecorderTest, AFloodOfStrangersHidesNoClientThatKeepsFailing) {
@@ -196,7 +228,7 @@ TEST_F(RecorderTest, AFloodOfStrangersHidesNoClientThatKeepsFailing) {
   EXPECT_EQ(
       failures[0].dump(),
       R"({"what":"tls.certificate","who":"10.0.0.5 x509:CN=vtgate","count":20,"why":"revoked",)"
-      R"("lastMs":20000})");
+      R"("firstMs":5000,"lastMs":20000})");
   EXPECT_EQ(failures[1].dump(),
             R"({"what":"clone","who":"::1","count":2,"server":0,"lastMs":20000})");
   EXPECT_FALSE(lines.at(1).contains("failures"));

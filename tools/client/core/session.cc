@@ -115,7 +115,7 @@ void Session::on(const Opened&) {
   request.last_zxid_seen = last_zxid_.value();
   request.timeout_ms = settings_.timeout_ms;
   request.session = id_.value();
-  request.password = password_;
+  request.password = id_ == SessionId{} ? kAnyReplySizePassword : password_;
   request.has_read_only = true;
   request.read_only = settings_.allows_read_only;
   const size_t place = begin_frame(out_.bytes);
