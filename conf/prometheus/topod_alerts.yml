@@ -1,6 +1,7 @@
 # Alerting rules for topod. The label `ensemble` comes from the scrape configuration. Severity `page`
 # needs a response now, `ticket` on the next working day. Each runbook_url points at the manual that
 # the package installs; replace its prefix if you publish the manual on a web server.
+# The thresholds are those of `topoctl doctor`.
 groups:
   - name: topod
     rules:
@@ -100,10 +101,14 @@ groups:
 
       - alert: TopodSlowDisk
         # Across a restart, Prometheus may detect the reset of only one of the two counters. A starved
-        # server measures its stalls as part of its fsyncs.
+        # server measures its stalls as part of its fsyncs. Repeated fsyncs of over a second count
+        # even if many quick ones keep the mean low.
         expr: >
-          rate(topod_log_flush_duration_seconds_sum[2m])
-          / (rate(topod_log_flush_duration_seconds_count[2m]) > 0) > 0.02
+          (rate(topod_log_flush_duration_seconds_sum[2m])
+            / (rate(topod_log_flush_duration_seconds_count[2m]) > 0) > 0.05
+          or histogram_quantile(1, rate(topod_log_flush_duration_seconds_bucket[2m]))
+            and increase(topod_log_flush_duration_seconds_count[2m])
+              - ignoring (le) increase(topod_log_flush_duration_seconds_bucket{le=~"1[.]048.*"}[2m]) >= 3)
           unless changes(process_start_time_seconds[2m]) > 0
           unless 2 * rate(topod_loop_stalled_seconds_total[2m]) > rate(topod_log_flush_duration_seconds_sum[2m])
         for: 1m
@@ -222,7 +227,8 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilesrunout
 
       - alert: TopodCertificateEnds
-        expr: topod_tls_certificate_expiry_seconds < 14 * 86400
+        expr: topod_tls_certificate_expiry_seconds < 30 * 86400
+        for: 1h
         labels: {severity: ticket}
         annotations:
           summary: 'A certificate of {{ $labels.instance }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.'
@@ -239,7 +245,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationlistends
 
       - alert: TopodSessionsLost
-        expr: sum by (ensemble) (increase(topod_sessions_lost_total[5m])) > 10
+        expr: sum by (ensemble) (increase(topod_sessions_lost_total[5m])) >= 10
         labels: {severity: ticket}
         annotations:
           summary: Sessions of {{ $labels.ensemble }} are expiring, which releases their locks.
@@ -247,7 +253,9 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionslost
 
       - alert: TopodLockWait
-        expr: max by (ensemble, path) (topod_lock_long_wait_seconds) > 300
+        # The gauge appears after a wait of one minute.
+        expr: max by (ensemble, path) (topod_lock_long_wait_seconds) > 30
+        for: 4m
         labels: {severity: ticket}
         annotations:
           summary: A client has waited over five minutes for the lock {{ $labels.path }} in {{ $labels.ensemble }}.
@@ -278,7 +286,8 @@ groups:
       - alert: TopodDiskLow
         expr: >
           min without (directory) (topod_disk_free_bytes / topod_disk_size_bytes < 0.1
-            and topod_disk_free_bytes < 20 * 2^30)
+            and topod_disk_free_bytes < 20 * 2^30
+            or topod_disk_free_bytes / topod_disk_size_bytes < 0.5 and topod_disk_free_bytes < 2 * 2^30)
           unless topod_no_disk_space == 1
         for: 1m
         labels: {severity: ticket}
@@ -384,18 +393,20 @@ groups:
       - alert: TopodHandshakesRefused
         # Probes that connect and then send nothing or disconnect are not counted.
         expr: >
-          sum by (ensemble, reason) (increase(topod_tls_handshake_failures_total{reason!~"silent|broken_off"}[10m])) > 10
+          sum by (ensemble, reason) (increase(topod_tls_handshake_failures_total{reason!~"silent|broken_off"}[10m])) >= 10
         labels: {severity: ticket}
         annotations:
-          summary: TLS handshakes with clients of {{ $labels.ensemble }} are failing ({{ $labels.reason }}).
+          summary: >-
+            TLS handshakes with clients of {{ $labels.ensemble }} are failing ({{ $labels.reason }}).{{ range printf "topk(1, topod_client_failures{ensemble=%q,reason='tls.%s'})" $labels.ensemble $labels.reason | query }} The main client is {{ .Labels.client }}{{ with .Labels.path }}, at {{ . }}{{ end }}.{{ end }}
           action: Run topoctl doctor --since -15m to see the address and certificate of each client.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhandshakesrefused
 
       - alert: TopodRequestsDenied
-        expr: sum by (ensemble) (increase(topod_denied_requests_total[10m])) > 10
+        expr: sum by (ensemble) (increase(topod_denied_requests_total[10m])) >= 10
         labels: {severity: ticket}
         annotations:
-          summary: Requests to {{ $labels.ensemble }} are denied for lack of permission.
+          summary: >-
+            Requests to {{ $labels.ensemble }} are denied for lack of permission.{{ range printf "topk(1, topod_client_failures{ensemble=%q,reason='noAuth'})" $labels.ensemble | query }} The main client is {{ .Labels.client }}{{ with .Labels.path }}, at {{ . }}{{ end }}.{{ end }}
           action: Run topoctl doctor --since -15m to see the client and the path, and check the ACL with topoctl acl.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequestsdenied
 
@@ -403,9 +414,46 @@ groups:
         expr: sum by (ensemble) (increase(topod_oversized_requests_total[10m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: Requests to {{ $labels.ensemble }} exceed jute.maxbuffer.
+          summary: >-
+            Requests to {{ $labels.ensemble }} exceed jute.maxbuffer.{{ range printf "topk(1, topod_client_failures{ensemble=%q,reason='tooLarge'})" $labels.ensemble | query }} The main client is {{ .Labels.client }}{{ with .Labels.path }}, at {{ . }}{{ end }}.{{ end }}
           action: Run topoctl doctor --since -15m to see the client and the size. Write smaller values, or raise jute.maxbuffer on all members.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequeststoolarge
+
+      - alert: TopodClientsRefused
+        # The excluded reasons have other alerts. After an outage, many clients are refused once as
+        # client_ahead or session_unknown, so those must recur.
+        expr: >
+          sum by (ensemble, reason) (topod_client_failures{reason!~"tls[.].*|noAuth|tooLarge|clone|large_reply|session_lost|.*disk_space|client_ahead|session_unknown"}) >= 10
+            unless on (ensemble) max_over_time(topod_memory_full[10m]) == 1
+          or max by (ensemble, reason) (
+            sum by (ensemble, reason, client) (topod_client_failures{reason=~"client_ahead|session_unknown",client!="other"}) >= 10
+            and changes(sum by (ensemble, reason, client) (topod_client_failures{reason=~"client_ahead|session_unknown"})[10m:20s]) >= 2)
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.ensemble }} refuses or delays clients ({{ $labels.reason }}).{{ range printf "topk(1, topod_client_failures{ensemble=%q,reason='%s'})" $labels.ensemble $labels.reason | query }} The main client is {{ .Labels.client }}{{ with .Labels.path }}, at {{ . }}{{ end }}.{{ end }}
+          action: Run topoctl doctor, which has the remedy for each reason.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientsrefused
+
+      - alert: TopodClientLosesSessions
+        # A machine that fails loses all its sessions at once, so the losses must recur.
+        expr: >
+          sum by (ensemble, client) (topod_client_failures{reason="session_lost",client!="other"}) >= 3
+          and changes(sum by (ensemble, client) (topod_client_failures{reason="session_lost"})[10m:20s]) >= 2
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The client {{ $labels.client }} of {{ $labels.ensemble }} keeps losing its session.{{ range printf "topk(1, topod_client_failures{ensemble=%q,client=%q,reason='session_lost',path!=''})" $labels.ensemble $labels.client | query }} It had a lock or an ephemeral znode at {{ .Labels.path }}.{{ end }}
+          action: Check that client for crashes, long pauses and packet loss, or give it a longer session timeout.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientlosessessions
+
+      - alert: TopodLargeReplies
+        expr: sum by (ensemble, client, path) (topod_client_failures{reason="large_reply"}) >= 1
+        labels: {severity: ticket}
+        annotations:
+          summary: The client {{ $labels.client }} of {{ $labels.ensemble }} gets replies for {{ $labels.path }} that are near or above jute.maxbuffer.
+          action: Above that size, a Java client gets only ConnectionLoss. Run topoctl doctor for the request and the size.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlargereplies
 
       - alert: TopodForeignServer
         expr: count by (ensemble) (count by (ensemble, ensemble_id) (topod_cluster_info{ensemble_id!=""} and on (job, instance) topod_serving == 1)) > 1

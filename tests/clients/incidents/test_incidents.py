@@ -332,7 +332,7 @@ class Servers(Incidents):
         dead.kill()
         scene.expect_row(dead, is_down)
         scene.expect(f'server.silent {dead.number}')
-        self.assertIn('past is not in its', scene.tool('record', code=1).err)
+        self.assertIn('past is disabled. Add it to', scene.tool('record', code=1).err)
         self.assertIn('no recorded data for that time', scene.tool('doctor', '--at', '-1m').out)
         self.assertNotIn('nothing was wrong', scene.tool('doctor', '--at', '-1m').out)
 

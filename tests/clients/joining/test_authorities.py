@@ -79,6 +79,10 @@ class Authorities(MachinesCase):
                 await_log(machine, logged)
                 self.assertIn(error, machine.tool('client', 'app', '--out', self.folder / 'none',
                                                   code=1).err)
+                if offset == '-20d':
+                    first = machine.tool('doctor', '-o', 'json', code=7).json[0]
+                    self.assertEqual(first['what'], 'the CA has expired')
+                    self.assertIn('topoctl rekey', first['advice'])
                 machine.tool('rekey')
                 self.await_access(machine, self.files(machine, 'app'))
 

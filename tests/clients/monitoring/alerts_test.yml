@@ -98,7 +98,7 @@ tests:
     input_series:
       - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="good"}', values: '0+0.2x60'}
       - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="good"}', values: '0+100x60'}
-      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="slow"}', values: '0+5x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="slow"}', values: '0+6x60'}
       - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="slow"}', values: '0+100x60'}
       - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="idle"}', values: '9x60'}
       - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="idle"}', values: '1x60'}
@@ -114,7 +114,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, ensemble: e, instance: slow}
             exp_annotations:
-              summary: An fsync takes 50ms on slow of e.
+              summary: An fsync takes 60ms on slow of e.
               action: Every write waits for an fsync on a majority. Check the disk with iostat -x 1, and give dataDir a dedicated disk.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodslowdisk
 
@@ -234,6 +234,48 @@ tests:
               summary: A client has waited over five minutes for the lock /k/commerce/locks in e.
               action: Run topoctl locks to see the holder and its reason.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
+
+  - name: a disk that stalls repeatedly between quick fsyncs, but not one that stalls once
+    interval: 10s
+    input_series:
+      - {series: 'topod_log_flush_duration_seconds_sum{instance="often"}', values: 0+4x30}
+      - {series: 'topod_log_flush_duration_seconds_count{instance="often"}', values: 0+1001x30}
+      - {series: 'topod_log_flush_duration_seconds_bucket{instance="often",le="1.048576"}', values: 0+1000x30}
+      - {series: 'topod_log_flush_duration_seconds_bucket{instance="often",le="+Inf"}', values: 0+1001x30}
+      - {series: 'topod_log_flush_duration_seconds_count{instance="once"}', values: 0x18 1x12}
+      - {series: 'topod_log_flush_duration_seconds_bucket{instance="once",le="1.048576"}', values: 0x30}
+      - {series: 'topod_log_flush_duration_seconds_bucket{instance="once",le="+Inf"}', values: 0x18 1x12}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TopodSlowDisk",alertstate="firing"})
+        eval_time: 280s
+        exp_samples: [{labels: '{instance="often"}', value: 1}]
+
+  - name: clients that are refused or keep losing sessions, but not those of one failed machine
+    interval: 20s
+    input_series:
+      - {series: 'topod_client_failures{ensemble="e",instance="a",reason="quota",client="10.0.0.1",path="/q"}', values: 7x9}
+      - {series: 'topod_client_failures{ensemble="e",instance="b",reason="quota",client="other"}', values: 3x9}
+      - {series: 'topod_client_failures{ensemble="e",instance="a",reason="session_unknown",client="10.0.0.2"}', values: 20 50x8}
+      - {series: 'topod_client_failures{ensemble="e",instance="a",reason="session_lost",client="10.0.0.2"}', values: 20 50x8}
+      - {series: 'topod_client_failures{ensemble="e",instance="a",reason="session_lost",client="10.0.0.3",path="/l"}', values: 1x3 2x5}
+      - {series: 'topod_client_failures{ensemble="e",instance="b",reason="session_lost",client="10.0.0.3",path="/l"}', values: _x6 1x3}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TopodClientsRefused
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, reason: quota}
+            exp_annotations:
+              summary: e refuses or delays clients (quota). The main client is 10.0.0.1, at /q.
+              action: Run topoctl doctor, which has the remedy for each reason.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientsrefused
+      - eval_time: 3m
+        alertname: TopodClientLosesSessions
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, client: 10.0.0.3}
+            exp_annotations:
+              summary: The client 10.0.0.3 of e keeps losing its session. It had a lock or an ephemeral znode at /l.
+              action: Check that client for crashes, long pauses and packet loss, or give it a longer session timeout.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientlosessessions
 
   - name: one lock is abandoned, another has a connected holder, and an election has a leader
     interval: 1m
@@ -392,8 +434,8 @@ tests:
       - {series: 'topod_disk_size_bytes{ensemble="e",instance="a",directory="data"}', values: '100x70'}
       - {series: 'topod_disk_free_bytes{ensemble="e",instance="a",directory="log"}', values: '3x70'}
       - {series: 'topod_disk_size_bytes{ensemble="e",instance="a",directory="log"}', values: '100x70'}
-      - {series: 'topod_disk_free_bytes{ensemble="e",instance="roomy",directory="data"}', values: '11x70'}
-      - {series: 'topod_disk_size_bytes{ensemble="e",instance="roomy",directory="data"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{ensemble="e",instance="roomy",directory="data"}', values: '11e9x70'}
+      - {series: 'topod_disk_size_bytes{ensemble="e",instance="roomy",directory="data"}', values: '100e9x70'}
       - {series: 'topod_disk_free_bytes{ensemble="e",instance="huge",directory="data"}', values: '5e10x70'}
       - {series: 'topod_disk_size_bytes{ensemble="e",instance="huge",directory="data"}', values: '1e12x70'}
       - {series: 'topod_data_directory_lost{ensemble="e",instance="a"}', values: '0x70'}

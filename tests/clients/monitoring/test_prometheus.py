@@ -39,9 +39,9 @@ def at_test_speed(rules):
     The disk's limits are the exception, because a test machine's disk may be slow or full.
     """
     rules = re.sub(r'for: \w+', 'for: 2s', re.sub(r'\[\d+m\]', '[5s]', rules))
-    if rules.count('> 0.02\n') != 1:
+    if rules.count('> 0.05\n') != 1:
         raise AssertionError('the limit of TopodSlowDisk is not where this test expects it')
-    return rules.replace('> 0.02\n', '> 0.2\n').replace('< 20 * 2^30', '< 2^20')
+    return rules.replace('> 0.05\n', '> 0.2\n').replace(' * 2^30', ' * 2^15')
 
 
 class Prometheus:

@@ -21,7 +21,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
 from etcd.serving import etcdctl  # noqa: E402 (the path must be set first)
-from harness.codes import Flags  # noqa: E402 (the path must be set first)
+from harness import records  # noqa: E402
+from harness.awaiting import await_that  # noqa: E402
+from harness.codes import Flags  # noqa: E402
 from harness.ensemble import Ensemble  # noqa: E402
 from harness.proxy import Proxy  # noqa: E402
 from harness.server import (LOOPBACK, REPOSITORY, Server, Topod, free_ports,  # noqa: E402
@@ -167,6 +169,7 @@ def use(server: Server) -> None:
             client.set_data(child, b'')
             client.get_data(child)
         client.sync()
+        client.exchange(records.create('/refused', acl=[]))
         client.close_session()
     etcdctl(server.address, 'get', '/')
 
@@ -186,6 +189,9 @@ def of_servers() -> set[str]:
         ensemble.start()
         leader = ensemble.leader()
         names = set()
+        use(single)
+        await_that(lambda: 'metric topod_client_failures' in of_metrics(ports_of[single][1]),
+                   'the refusal is counted', poll_s=0.2)
         for server in (single, leader, ensemble.others(leader)[0]):
             use(server)
             names |= of_server(server, *ports_of[server])

@@ -21,6 +21,7 @@ from harness.slow_disk import slow_disk_variables
 from harness.wire import WireClient, four_letter, server_zxid
 from monitoring.members import get
 
+from .test_locks import Terminal
 from .tool import DEADLINE, ToolCase, doctors_findings, make_path, run_tool, topoctl_binary
 
 READERS_MAX = 16  # of a stored tree, as topod opens it
@@ -49,6 +50,17 @@ class OneServer(ToolCase):
             self.assertNotIn('quota', self.tool('doctor', code=None).out)
             client.create(f'/shop/a/{number}')
         self.assertIn('/shop: 90 % of a quota', self.tool('doctor', code=7).out)
+
+    def test_on_a_terminal_doctor_begins_with_its_verdict(self):
+        with Topod(config=self.config) as server:
+            server.restart()
+            words = '--servers', server.address, 'doctor'
+            shown = Terminal('env', 'NO_COLOR=1', topoctl_binary(), *words)
+            self.addCleanup(shown.close)
+            shown.await_text('there is only one server')
+            self.assertRegex(shown.text, r'^(No problems or warnings were found|Found \d)')
+            self.assertLess(shown.text.index('there is a leader'), shown.text.index('\nnote '))
+            self.assertRegex(run_tool(*words, code=None).out, r'^(problem|warning|note) ')
 
     def test_doctor_refuses_what_is_no_time_and_no_record(self):
         for words in (['--at', 'noon'], ['--since', ''], ['--at', '03:00', '--since', '02:00'],

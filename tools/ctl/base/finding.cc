@@ -112,6 +112,37 @@ void print_findings(Output& out, const std::vector<Finding>& findings) {
   if (out.is_json()) out.print_json(json);
 }
 
+void print_report(Output& out, std::vector<Finding> findings, bool folds_notes) {
+  using enum Finding::Severity;
+  const auto count = [&](Finding::Severity severity) {
+    return count_text(
+        static_cast<size_t>(std::ranges::count(findings, severity, &Finding::severity)),
+        name_of(severity));
+  };
+  const bool is_well = !any_trouble(findings);
+  out.print_coloured_line(
+      {Cell(is_well ? "No problems or warnings were found."
+                    : "Found " + count(kProblem) + " and " + count(kWarning) + ".",
+            is_well ? Colour::kGood : Colour::kBad)});
+  std::ranges::stable_sort(findings, {}, [](const Finding& one) {
+    return std::pair(one.severity == kNote, one.severity);
+  });
+  size_t folded = 0;
+  for (auto one = findings.begin(); one != findings.end(); ++one) {
+    const auto is_like = [&](const Finding& later) {
+      return later.is_over && later.id() == one->id();
+    };
+    if (folds_notes && one->severity == kNote && one->is_over && one->advice.empty() &&
+        std::any_of(one + 1, findings.end(), is_like)) {
+      ++folded;
+    } else {
+      print_for_people(out, *one);
+    }
+  }
+  if (folded == 0) return;
+  out.print_line("To see " + count_text(folded, "more note") + " like these, add --since -15m.");
+}
+
 bool any_trouble(const std::vector<Finding>& findings) {
   return std::any_of(findings.begin(), findings.end(), [](const Finding& finding) {
     return finding.severity < Finding::Severity::kNote;

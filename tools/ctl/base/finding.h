@@ -49,6 +49,9 @@ struct Finding {
 
 // Problems first. Prints nothing but JSON's "[]" if there are none.
 void print_findings(Output& out, const std::vector<Finding>& findings);
+// Prints the verdict, and then the findings for people, with the notes last. With `folds_notes`,
+// only the latest of the past notes with one id is shown.
+void print_report(Output& out, std::vector<Finding> findings, bool folds_notes);
 // Whether one of them is a problem or a warning.
 [[nodiscard]] bool any_trouble(const std::vector<Finding>& findings);
 

@@ -299,8 +299,9 @@ Result<Target::CellAddress> Target::cell_address(const std::string& name) const 
   if (!node && registered != known.cells.end())
     return CellAddress{registered->second.servers, no_root};
   if (known.is_cached) {
-    return failure(ExitCode::kUnreachable,
-                   "the global servers do not answer, and the cached registry has no cell " + name);
+    return failure(
+        ExitCode::kUnreachable,
+        "the global ensemble was not reached, and the cached registry has no cell " + name);
   }
   if (!node) {
     return failure(ExitCode::kNotFound, "there is no cell " + name + ": " + path +
@@ -357,8 +358,8 @@ Result<const Deployment*> Target::deployment() const {
     registry_->deployment = cached_deployment(servers);
   if (!registry_->deployment) return tl::unexpected(read.error());
   registry_->failure = read.error();
-  console_->warn(
-      "the global servers do not answer, so the cells are taken from the cached registry");
+  console_->warn("the global ensemble was not reached at " + servers +
+                 ", so the cells are taken from the cached registry");
   return &*registry_->deployment;
 }
 

@@ -13,6 +13,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/checks/certificates.h"
+#include "tools/ctl/doctor/checks/locks.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/proxies.h"
@@ -159,7 +160,11 @@ int tell(Console& console, const DoctorOptions& options, std::vector<Finding> fi
       return finding.severity >= Finding::Severity::kNote;
     });
   }
-  print_findings(console, findings);
+  if (console.is_for_person() && !options.quiet) {
+    print_report(console, findings, !options.when.is_given());
+  } else {
+    print_findings(console, findings);
+  }
   return any_trouble(findings) ? kFound : kDone;
 }
 
@@ -209,18 +214,7 @@ void add_abandoned_locks(const Target& target, const Owners& owners,
     return read_queues(*znodes, "/");
   });
   if (!queues) return target.console().warn("the locks cannot be read: " + queues.error().what);
-  for (const Queue& queue : *queues) {
-    const Contender& holder = queue.holders.front();
-    const std::string why = owners.trouble_of(holder.session);
-    if (why.empty()) continue;
-    std::erase_if(findings, [&](const Finding& one) {
-      return one.kind == Cause::kLockWait && one.where == queue.path;
-    });
-    findings.push_back(doctor::finding_of(Cause::kLockAbandoned, queue.named,
-                                          {{"holder", holder_text(holder)},
-                                           {"why", why},
-                                           {"remedy", how_to_break(queue, target.cell())}}));
-  }
+  doctor::check_abandoned_locks(*queues, owners, target.cell(), findings);
 }
 
 Result<int> judge_files(const Target& target, const DoctorOptions& options) {

@@ -98,7 +98,9 @@ bool is_same_fault(const Finding& reported, const Finding& recorded) {
   const bool is_replaced =
       reported.kind == Cause::kEnsembleDiffers && recorded.kind == Cause::kServerSilent;
   const bool is_outage = kOutages.contains(reported.kind) && kOutages.contains(recorded.kind);
-  return (is_replaced || is_outage || reported.kind == recorded.kind) &&
+  const bool is_refusal =
+      reported.kind == Cause::kMembersRefuse && recorded.kind == Cause::kLinkLost;
+  return (is_replaced || is_outage || is_refusal || reported.kind == recorded.kind) &&
          std::ranges::is_permutation(reported.servers, recorded.servers);
 }
 
@@ -150,19 +152,28 @@ bool is_in_its_time(const Finding& cause, const Finding& effect, int64_t now_ms)
 
 // Time alone would blame a slow disk for whatever comes next.
 bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  const CauseSet& explains = row_of(cause.cause).explains;
   if (!cause.client.empty() && !effect.client.empty()) {
     const bool overlap =
         effect.from_ms <= cause.to_ms + kMinuteMs && cause.from_ms <= effect.to_ms + kMinuteMs;
-    return cause.client == effect.client && overlap && cause.severity < Severity::kNote;
+    // One address may have several programs, so only the signs of a heavy load go together.
+    const bool is_related =
+        effect.cause < kFirstRiskCause ||
+        (explains.contains(effect.kind) && effect.cause != Cause::kRequestsLimitedOwn);
+    return cause.client == effect.client && overlap && is_related &&
+           cause.severity < Severity::kNote;
   }
   // A server refuses requests for the same causes as connections, and when its memory is full.
   const bool is_refusal = effect.cause == Cause::kRequestsLimited;
   const bool is_explained =
-      row_of(cause.cause).explains.contains(is_refusal ? Cause::kConnectionsRefused : effect.kind);
+      explains.contains(is_refusal                            ? Cause::kConnectionsRefused
+                        : effect.kind == Cause::kSessionsLost ? Cause::kSessionsLeft
+                                                              : effect.kind);
   if (!is_explained && !(is_refusal && cause.kind == Cause::kMemoryFull)) return false;
   if (!cause.client.empty() && effect.kind == Cause::kConnectionsRefused) return false;
-  // A client that is over its own limit is to be named, whatever befell the server meanwhile.
-  if (!effect.client.empty() && effect.numbers.value("why", "") == "maxClientCnxns") return false;
+  // A client that is at fault is to be named, whatever befell the server meanwhile.
+  if (effect.cause == Cause::kConnectionsRefusedOwn || effect.cause == Cause::kRequestsLimitedOwn)
+    return false;
   // A port's keys affect only the connections to that port.
   const char* port = effect.kind == Cause::kConnectionsRefused ? "client" : "quorum";
   if (cause.numbers.contains("port") && cause.numbers["port"] != port) return false;

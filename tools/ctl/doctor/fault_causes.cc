@@ -69,6 +69,9 @@ constexpr CauseSet kOfFullWal(kWritesRefused, kDiskLow, kQuorumLost, kServerWait
                               kQuorumThin, kCellAtRisk, kServerLags, kConnectionsRefused);
 constexpr CauseSet kOfRefusal(kMembersRefuse, kQuorumLost, kQuorumUnseen, kServerCutOff,
                               kServerWaits, kLinkLost, kLeaderChanged, kQuorumThin, kCellAtRisk);
+constexpr CauseSet kOfLostLink(kLinkLost, kLeaderChanged, kQuorumThin, kCellAtRisk);
+constexpr CauseSet kOfNewAddress(kStartFailed, kQuorumUnseen, kServerSilent, kServerCutOff,
+                                 kServerWaits, kLinkLost, kLeaderChanged, kQuorumThin, kCellAtRisk);
 constexpr CauseSet kOfEndedKeys(kMembersRefuse, kServerCutOff, kServerWaits, kLinkLost, kQuorumThin,
                                 kCellAtRisk, kConnectionsRefused);
 
@@ -193,12 +196,16 @@ constexpr CauseRow kRows[] = {
             "for each server, run `kubectl describe pod POD` and `kubectl logs --tail=50 POD`; if "
             "they are up, check the network from here"),
      CauseSet(kServerSilent)},
+    {kCertificateEndedCa, same_id(kCertificateEnded), kProblem, "the CA has expired", "{remedy}",
+     CauseSet(kCertificateEnded, kServerUnasked, kMembersRefuse, kServerCutOff, kServerWaits,
+              kLinkLost, kQuorumLost, kQuorumUnseen, kQuorumThin, kCellAtRisk)},
     {kCertificateEnded,
      own_id("certificate.ended",
             "clients and members that verify the certificate cannot connect to that port"),
      kProblem, "the certificate of the {port} port has expired", kNewCertificate, kOfEndedKeys},
     {kCertificateEndedRecorded, same_id(kCertificateEnded), kProblem, "{text} ({port} port)",
-     kNewCertificate, kOfEndedKeys},
+     "with the built-in CA, run `topoctl rekey`; otherwise replace the certificate files",
+     kOfEndedKeys},
     {kRevocationsEnded,
      own_id("revocations.ended",
             "clients and members with certificates from that CA cannot connect to that port"),
@@ -217,8 +224,13 @@ constexpr CauseRow kRows[] = {
      "give the machine its address back, or correct DNS. If the new address stays, change it with "
      "`topoctl member move` on another member and in the server.N entry of this machine's file, "
      "then restart",
-     CauseSet(kStartFailed, kQuorumUnseen, kServerSilent, kServerCutOff, kServerWaits, kLinkLost,
-              kLeaderChanged, kQuorumThin, kCellAtRisk)},
+     kOfNewAddress},
+    {kServerMovedAll, same_id(kServerMoved), kWarning,
+     "the other members cannot reach the server at its address: {why}",
+     "give the machine its address back, or correct DNS. If the addresses of all members have "
+     "changed, correct the server.N entries in every member's file, and start all members. Once "
+     "there is a leader, record the new addresses with `topoctl member move`",
+     kOfNewAddress},
     {kMembersRefuse,
      own_id("members.refuse", "these two servers cannot replicate from or vote for each other"),
      kWarning, "the server is not connected to server {member}: {why}", "{remedy}", kOfRefusal},
@@ -339,8 +351,8 @@ constexpr CauseRow kRows[] = {
     {kServerUnaskedPort, same_id(kServerUnasked), kWarning,
      "the server is connected to other members, but its client port is unreachable from here: "
      "{why}",
-     "open that port in the firewalls between the clients and the server; if the address is wrong, "
-     "correct it with `topoctl member move`"},
+     "if the server has a new address, record it with `topoctl member move`; otherwise open that "
+     "port in the firewalls between the clients and the server"},
     {kServerUnaskedLinked, same_id(kServerUnasked), kWarning,
      "status unknown, the server could not be queried: {why}",
      "other members are connected to it. Unless it hangs, run topoctl from a machine that can "
@@ -437,6 +449,11 @@ constexpr CauseRow kRows[] = {
      "on a server that was {busyPercent} % busy",
      "find its owner with `topoctl top`, or rate-limit it with maxRequestsPerSecondPerAddress",
      CauseSet(kRequestsSlow)},
+    {kClientRequestsBytes, same_id(kClientRequests), kWarning,
+     "the client keeps writing {writtenBytes} a second, mostly with {mostly}, and most bytes go "
+     "to {path}",
+     "look for a write loop in that client. To see its writes: topoctl history -r {$path}",
+     CauseSet(kRequestsSlow, kHistoryShort)},
     {kClientRequestsBorne, same_id(kClientRequests), kNote,
      "the client sent {perSecond} requests a second, mostly {mostly}: {percent} % of all requests "
      "on a server that had spare capacity"},
@@ -496,6 +513,8 @@ constexpr CauseRow kRows[] = {
      kOwnDisk, kOfSlowDisk},
     {kDiskSlowMean, same_id(kDiskSlow), kWarning,
      "the disk is slow: an fsync takes {flushMs} on average", kOwnDisk, kOfSlowDisk},
+    {kDiskSlowCheckpoint, same_id(kDiskSlow), kWarning,
+     "the database has had no checkpoint for {ageMs}, so a restart would be slow", kOwnDisk},
     {kWritesRefused,
      own_id("writes.refused", "writes fail until there is free space; reads continue"), kProblem,
      "the server refuses all writes except deletes: the disks of too many members are full",
@@ -510,6 +529,9 @@ constexpr CauseRow kRows[] = {
      "the server's disk has only {freeInodes} free inodes",
      "check with `df -i`, and delete small files of other programs; `du --inodes` finds them",
      CauseSet(kHistoryShort, kHistoryFailed)},
+    {kDiskLowMap, same_id(kDiskLow), kWarning,
+     "the database uses {usedBytes} of its memory map of {mapBytes}",
+     "delete data (`topoctl du /` shows the largest), or raise mapBytes and restart"},
     {kDiskQuarantine, own_id("disk.quarantine"), kNote,
      "the damaged-N directories in {dataDir} take {quarantinedBytes}",
      "the server does not use them. Once no data is missing and no bug report needs them, remove "
@@ -573,7 +595,7 @@ constexpr CauseRow kRows[] = {
     {kServerWaits,
      own_id("server.waits", "clients of this server cannot write, and must use other members"),
      kProblem, "the server is not serving: {why}",
-     "run `topoctl four srvr` to see the state of its peer connections",
+     "repair any lost connection to it in this report; `topoctl four srvr` shows its own view",
      CauseSet(kQuorumThin, kCellAtRisk, kConnectionsRefused)},
     {kServerWaitsReads, same_id(kServerWaits), kProblem,
      "the server has no quorum and is read-only",
@@ -597,11 +619,11 @@ constexpr CauseRow kRows[] = {
      own_id("link.lost", "neither of these two servers can follow the other if it is the leader"),
      kWarning, "the server is not connected to a member: {line}",
      "check that the member is up (`topoctl status`), then the firewalls between their peer ports",
-     CauseSet(kLinkLost, kLeaderChanged)},
+     kOfLostLink},
     {kLinkLostName, same_id(kLinkLost), kWarning, "the server is not connected to a member: {line}",
      "check the name with `getent hosts NAME` on this server's machine, and correct DNS or "
      "/etc/hosts",
-     CauseSet(kLinkLost, kLeaderChanged)},
+     kOfLostLink},
     {kLinkLostRecorded, same_id(kLinkLost), kWarning, "the peer connection was down: {why}",
      "check the network between their peer ports", CauseSet(kLeaderChanged)},
     {kLeaderChanged, own_id("leader.changed", "writes pause during each election"), kWarning,

@@ -11,6 +11,7 @@ ctl_sources += files(
   'checks/examination.cc',
   'checks/latency.cc',
   'checks/links.cc',
+  'checks/locks.cc',
   'checks/memory.cc',
   'checks/quorum.cc',
   'checks/servers.cc',

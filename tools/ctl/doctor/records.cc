@@ -94,7 +94,8 @@ ClientFailure client_failure_of(const Json& json) {
           .path = word_in(json, "path"),
           .bytes = count_in(json, "bytes"),
           .server = count_in(json, "server"),
-          .last_ms = count_in(json, "lastMs")};
+          .last_ms = count_in(json, "lastMs"),
+          .first_ms = count_in(json, "firstMs")};
 }
 
 int64_t length_ms(const Json& line) { return std::max<int64_t>(whole(field(line, "s"), 1'000), 0); }
@@ -139,7 +140,7 @@ Minute minute_of(Json line) {
   }
   const Json& wait = field(line, "lockWait");
   minute.lock_wait = {word_in(wait, "path"), count_in(wait, "ms"), count_in(wait, "waiters"),
-                      word_in(wait, "holder")};
+                      word_in(wait, "holder"), field(wait, "isLock") == true};
   minute.busy_percent = count_in(line, "busy");
   for (const Json& client : list_in(line, "clients")) {
     if (field(client, "who").is_string()) minute.clients.push_back(client_of(client));

@@ -58,6 +58,7 @@ struct ClientFailure {
   int64_t bytes = 0;
   int64_t server = 0;   // the id that a clone uses
   int64_t last_ms = 0;  // It happened by this time after the beginning of the minute. 0 is unknown.
+  int64_t first_ms = 0;  // This is the same for the first one, or 0 if they are equal.
 };
 
 // The longest current wait for a lock.
@@ -65,7 +66,8 @@ struct LockWait {
   std::string path;
   int64_t ms = 0;
   int64_t waiters = 0;
-  std::string holder;  // a session id
+  std::string holder;    // a session id
+  bool is_lock = false;  // Otherwise it may be an election.
 };
 
 // The first and the last one of a run are shorter, and so is a look.

@@ -11,6 +11,16 @@ using enum Finding::Severity;
 constexpr Advice kFindDelay =
     "compare the load and the fsync latency of the members with `topoctl top`; if those are "
     "normal, check the network between them for delay and packet loss";
+constexpr Advice kFindPauses =
+    "check that client for crashes, long pauses (garbage collection, swapping, a CPU limit) and "
+    "packet loss, or give it a longer session timeout";
+constexpr Advice kShrinkReply =
+    "delete or spread the children, or shrink the value; meanwhile, raise jute.maxbuffer in the "
+    "clients and on the members. To see what is there: topoctl du {$path}";
+constexpr std::string_view kRefusedConnections =
+    "the server refused {count} connections{whose}: {why}";
+constexpr std::string_view kRefusedRequests =
+    "the server refused {count} requests or sessions{whose}{example}: {why}";
 constexpr Advice kEnforceQuota =
     "set enforceQuota=true on every member and restart them, or confine every client that writes "
     "there: topoctl client NAME --prefix {$path}";
@@ -25,33 +35,47 @@ constexpr CauseRow kRows[] = {
      "the proxy's connections to {cell} have stalled repeatedly in the last two minutes",
      "run `topoctl doctor` on a member of that ensemble. If that is healthy, check the network "
      "from this machine for packet loss, and this machine's load"},
+    {kSessionsLost,
+     own_id("sessions.lost", "its locks pass to others, perhaps while it still works under them"),
+     kWarning, "the client lost {count} sessions, with their locks or ephemeral znodes at {path}",
+     kFindPauses, CauseSet(kSessionsLeft, kRequestsLimited)},
+    {kSessionsLostEmpty, same_id(kSessionsLost), kWarning, "the client lost {count} sessions",
+     kFindPauses, CauseSet(kSessionsLeft, kRequestsLimited)},
     {kSessionsLeft,
      own_id("sessions.left", "the ephemeral znodes and locks of those sessions were released"),
      kWarning, "{count} sessions expired",
      "look for clients that crashed, hung or lost their network: `topoctl top --sort left`"},
+    {kRepliesLarge,
+     own_id("replies.large", "a Java client gets ConnectionLoss for a reply above jute.maxbuffer"),
+     kWarning, "the reply to {request} has {sizeBytes}, near or above jute.maxbuffer",
+     kShrinkReply},
+    {kRepliesLargeDropped, same_id(kRepliesLarge), kWarning,
+     "the client disconnects when it gets the reply of {sizeBytes} to {request}", kShrinkReply},
     {kConnectionsRefused, own_id("connections.refused", "those clients could not use this server"),
-     kWarning, "the server refused {count} connections{whose}: {why}", "{remedy}"},
+     kWarning, kRefusedConnections, "{remedy}"},
+    {kConnectionsRefusedOwn, same_id(kConnectionsRefused), kWarning, kRefusedConnections,
+     "{remedy}"},
     {kConnectionsRefusedTls, same_id(kConnectionsRefused), kWarning,
      "{count} TLS handshakes failed: {detail}", "{remedy}"},
     {kRequestsDenied, own_id("requests.denied", "this client cannot do its work"), kWarning,
      "{count} requests were denied (NoAuth), such as {request}",
-     "compare the client's identity with `topoctl acl get PATH`, and check whether `topoctl "
-     "client` lists it as read-only. The server's log has the full path"},
+     "check whether its certificate is read-only, or its digest password is wrong, which no login "
+     "rejects. The server's log has the full path. To compare its identity with the ACL: topoctl "
+     "acl get {$path}"},
     {kRequestsTooLarge,
      own_id("requests.too_large", "those requests fail; ZooKeeper clients see only ConnectionLoss"),
      kWarning, "{request} with {sizeBytes} exceeded jute.maxbuffer ({count} refused)",
      "store smaller values, or raise jute.maxbuffer on all members and in the clients"},
     {kRequestsLimited, own_id("requests.limited", "those requests fail or are slow"), kWarning,
-     "the server refused {count} requests or sessions: {why}",
-     "find the clients with `topoctl top`; troubleshooting.md#refused-and-delayed-requests "
-     "explains each reason"},
+     kRefusedRequests, "{remedy}"},
+    {kRequestsLimitedOwn, same_id(kRequestsLimited), kWarning, kRefusedRequests, "{remedy}"},
     {kRequestsLimitedDelayed, same_id(kRequestsLimited), kWarning,
-     "the server delayed {count} requests: {why}",
-     "find the clients with `topoctl top`, or raise maxRequestsPerSecondPerAddress"},
+     "the server delayed {count} requests{whose}: {why}", "{remedy}"},
     {kLockAbandoned, own_id("lock.abandoned", "Vitess commands that need this lock time out"),
      kWarning, "{holder} holds this lock: {why}", "{remedy}"},
     {kLockWait, own_id("lock.wait", "operations that need this lock wait or time out"), kWarning,
-     "a client has waited {waitMs} for this lock, which session {holder} holds ({waiters} waiting)",
+     "a client has waited {waitMs} for this lock, which session {holder}{whose} holds ({waiters} "
+     "waiting)",
      "stop the holder if it hangs; to see who it is: topoctl locks {$path}"},
     {kLockWaitUnsure, same_id(kLockWait), kNote,
      "a client has waited {waitMs} behind session {holder}: that is normal if this is an election, "
@@ -78,6 +102,8 @@ constexpr CauseRow kRows[] = {
     {kCertificateEnds,
      own_id("certificate.ends", "TLS connections that use this certificate fail once it expires"),
      kWarning, "the certificate of the {port} port expires in {days} days", kNewCertificate},
+    {kCertificateEndsCa, same_id(kCertificateEnds), kWarning, "the CA expires in {days} days",
+     "{remedy}"},
     {kCertificateEndsClient, same_id(kCertificateEnds), kWarning,
      "the client's certificate expires at {until}",
      "if the client is retired, use --revoke; else renew it: topoctl client {$name}"},
@@ -135,6 +161,8 @@ constexpr CauseRow kRows[] = {
             "purpose, remove `backup-times` from the data directory",
             "check the backup job's log (`kubectl logs job/JOB`). If you stopped it on purpose, "
             "remove `backup-times` from the data directory")},
+    {kBackupOldUnscheduled, same_id(kBackupOld), kNote, "the last backup is {ageMs} old",
+     "run `topoctl backup FILE`, and schedule a nightly backup"},
     {kBackupOldFailed, same_id(kBackupOld), kWarning, "the last scheduled backup failed: {why}",
      Advice("correct that, and start the backup job again (`systemctl --failed` names it). Any "
             "backup of this server ends this warning",

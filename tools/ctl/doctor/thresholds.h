@@ -23,8 +23,24 @@ inline constexpr int64_t kLowInodes = 100;
 // These are shares of the respective limits.
 inline constexpr int64_t kHighMemoryPercent = 75;
 inline constexpr int64_t kHighOpenFilesPercent = 80;
+inline constexpr int64_t kFullStorePercent = 80;
+
+inline constexpr int64_t kOldCheckpointMs = 60'000;
+inline constexpr int64_t kOldBackupDays = 2;
 
 inline constexpr int64_t kCertificateWarningDays = 30;
+// A new CA needs a new certificate for every client.
+inline constexpr int64_t kCaWarningDays = 90;
+
+// Refusals of one reason, and lost sessions, are counted over this time on all members.
+inline constexpr int64_t kFailureWindowMs = 600'000;
+inline constexpr int64_t kManyRefusals = 10;
+inline constexpr int64_t kRepeatedLosses = 3;
+// A machine that fails loses all of its sessions within this time, which is not a repetition.
+inline constexpr int64_t kRepeatsSpreadMs = 20'000;
+// The sessions of all clients count together, whether or not they held anything.
+inline constexpr int64_t kExpiryWindowMs = 300'000;
+inline constexpr int64_t kManyExpiries = 10;
 
 // Vitess stops waiting for a lock after 45 s.
 inline constexpr int64_t kLongLockWaitMs = 30'000;

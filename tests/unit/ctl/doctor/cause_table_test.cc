@@ -1,4 +1,5 @@
-// The table of causes, and the files that must agree with it: the manual and the inhibit rules.
+// The table of causes, and the files that must agree with it: the alerts and their inhibit rules.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -7,9 +8,11 @@
 #include <set>
 #include <string>
 
+#include "proto/limits.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/target.h"
 #include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/thresholds.h"
 
 namespace topod::ctl::doctor {
 namespace {
@@ -98,8 +101,8 @@ std::optional<Cause> cause_of_alert(const std::string& alert) {
       {"TopodPeerUnlinked", kLinkLost},
       {"TopodLeaderChanges", kLeaderChanged},
       {"TopodDiverged", kDiverged},
-      {"TopodCheckpointOld", std::nullopt},
-      {"TopodStoreNearlyFull", std::nullopt},
+      {"TopodCheckpointOld", kDiskSlowCheckpoint},
+      {"TopodStoreNearlyFull", kDiskLowMap},
       {"TopodFilesRunOut", kFilesShort},
       {"TopodCertificateEnds", kCertificateEnds},
       {"TopodRevocationListEnds", kRevocationsEnd},
@@ -118,7 +121,10 @@ std::optional<Cause> cause_of_alert(const std::string& alert) {
       {"TopodFileDiffers", std::nullopt},
       {"TopodDuplicateServer", kServerCloned},
       {"TopodClientCertificateExpires", kCertificateEnds},
-      {"TopodCaExpires", kCertificateEnds},
+      {"TopodCaExpires", kCertificateEndsCa},
+      {"TopodClientsRefused", kRequestsLimitedOwn},
+      {"TopodClientLosesSessions", kSessionsLost},
+      {"TopodLargeReplies", kRepliesLarge},
       {"TopodHandshakesRefused", kConnectionsRefusedTls},
       {"TopodRequestsDenied", kRequestsDenied},
       {"TopodRequestsTooLarge", kRequestsTooLarge},
@@ -134,6 +140,50 @@ std::optional<Cause> cause_of_alert(const std::string& alert) {
       {"TopodProxyCertificateExpires", kCertificateEndsProxy}};
   EXPECT_TRUE(kCauses.contains(alert)) << alert;
   return kCauses.at(alert);
+}
+
+TEST(CauseTable, TheAlertsHaveTheThresholdsOfDoctor) {
+  std::map<std::string, std::string> rules;
+  std::string* rule = &rules[""];
+  for (const std::string& line : lines_in_conf("prometheus/topod_alerts.yml")) {
+    if (trimmed(line).starts_with("- alert: ")) rule = &rules[split<std::string>(line, ' ').back()];
+    *rule += line + " ";
+  }
+  const auto expect = [&]<class... Values>(const char* alert, fmt::format_string<Values...> text,
+                                           Values&&... values) {
+    EXPECT_THAT(rules.at(alert),
+                testing::HasSubstr(fmt::format(text, std::forward<Values>(values)...)));
+  };
+  const auto share = [](int64_t percent) { return static_cast<double>(percent) / 100; };
+  const int64_t minutes = kFailureWindowMs / 60'000;
+  expect("TopodSlowWrites", ") > {} ", kSlowWriteMs / 1'000);
+  expect("TopodSlowDisk", ") > {} ", kSlowFsyncMs / 1'000);
+  expect("TopodStarved", ") > {} ", share(kStarvedPercent));
+  expect("TopodFollowerLags", "lag_seconds > {} ", limits::kMemberLagMs / 1'000);
+  expect("TopodDiskLow", "size_bytes < {} ", share(kLowDiskPercent));
+  expect("TopodDiskLow", "free_bytes < {} * 2^30", kPlentyOfDiskBytes >> 30);
+  expect("TopodDiskLow", "free_bytes < {} * 2^30", kLowDiskBytes >> 30);
+  expect("TopodInodesLow", "inodes < {} ", +kLowInodes);
+  expect("TopodMemoryHigh", ") > {} ", share(kHighMemoryPercent));
+  expect("TopodFilesRunOut", " > {} ", share(kHighOpenFilesPercent));
+  expect("TopodStoreNearlyFull", " > {} ", share(kFullStorePercent));
+  expect("TopodCheckpointOld", " > {} ", kOldCheckpointMs / 1'000);
+  expect("TopodBackupOld", " > {} * 86400", +kOldBackupDays);
+  for (const char* alert :
+       {"TopodCertificateEnds", "TopodClientCertificateExpires", "TopodProxyCertificateExpires"}) {
+    expect(alert, "< {} * 86400", +kCertificateWarningDays);
+  }
+  expect("TopodCaExpires", "< {} * 86400", +kCaWarningDays);
+  expect("TopodLockWait", ") > {} ", kLongLockWaitMs / 1'000);
+  expect("TopodSessionsLost", "[{}m])) >= {} ", kExpiryWindowMs / 60'000, +kManyExpiries);
+  for (const char* alert : {"TopodHandshakesRefused", "TopodRequestsDenied"}) {
+    expect(alert, "[{}m])) >= {} ", +minutes, +kManyRefusals);
+  }
+  expect("TopodClientsRefused", "session_unknown\"}}) >= {} ", +kManyRefusals);
+  expect("TopodClientLosesSessions", "\"other\"}}) >= {} ", +kRepeatedLosses);
+  for (const char* alert : {"TopodClientsRefused", "TopodClientLosesSessions"}) {
+    expect(alert, "[{}m:{}s]", +minutes, kRepeatsSpreadMs / 1'000);
+  }
 }
 
 TEST(CauseTable, AnAlertInhibitsWhatItsCauseExplainsButATicketInhibitsNoPage) {

@@ -107,6 +107,88 @@ TEST(Causes, AClientThatRetriesRarelyIsReportedWhileItKeepsFailing) {
   EXPECT_THAT(with(5, 2), IsEmpty());
 }
 
+Json failing(const char* reason, const char* client, int64_t count, Json more = Json::object()) {
+  more.update({{"what", reason}, {"who", client}, {"count", count}, {"lastMs", 55'000}});
+  return {{"failures", {more}}};
+}
+
+TEST(Causes, RefusalsOfAnyReasonNameTheClientAndThePath) {
+  const auto with = [](const char* reason, int64_t per_minute) {
+    return as_of_now(judged(5, [&](int64_t) {
+      return failing(reason, "a", per_minute, {{"op", "create"}, {"path", "/q"}});
+    }));
+  };
+  EXPECT_THAT(troubles(with("quota", 1)), IsEmpty());
+  for (const char* reason : {"quota", "of_a_later_version"}) {
+    const auto found = with(reason, 2);
+    ASSERT_THAT(troubles(found), ElementsAre("requests.limited"));
+    EXPECT_EQ(found[0].client, "a");
+    EXPECT_THAT(found[0].what,
+                testing::HasSubstr("10 requests or sessions from a, such as create on /q"));
+  }
+}
+
+TEST(Causes, OnlyLossesThatRecurAreThoseOfAClient) {
+  const auto with = [](int64_t minutes, int64_t per_minute) {
+    return as_of_now(judged(9, [&](int64_t ago) {
+      if (ago > minutes) return Json::object();
+      return failing("session_lost", "a", per_minute, {{"path", "/locks/job"}});
+    }));
+  };
+  EXPECT_THAT(troubles(with(1, 8)), IsEmpty());
+  EXPECT_THAT(troubles(with(2, 1)), IsEmpty());
+  const auto found = with(3, 1);
+  ASSERT_THAT(troubles(found), ElementsAre("sessions.lost"));
+  EXPECT_EQ(found[0].where, "client a");
+  EXPECT_THAT(found[0].what, testing::HasSubstr("/locks/job"));
+}
+
+TEST(Causes, ExpiriesAreAWarningWhileTheyGoOn) {
+  const auto with = [](int64_t minutes) {
+    return troubles(as_of_now(
+        judged(9, [&](int64_t ago) { return Json{{"expired", ago <= minutes ? 20 : 0}}; })));
+  };
+  EXPECT_THAT(with(2), IsEmpty());
+  EXPECT_THAT(with(3), ElementsAre("sessions.left"));
+}
+
+TEST(Causes, AClientThatKeepsWritingMegabytesIsNamedWithItsPath) {
+  const auto with = [](const char* mostly, int64_t minutes) {
+    return as_of_now(judged(9, [&](int64_t ago) {
+      if (ago > minutes) return Json::object();
+      return Json{{"clients", {{{"who", "a"}, {"mostly", mostly}, {"bytes", 200'000'000}}}},
+                  {"paths", {{{"path", "/config"}, {"bytes", 9}}}}};
+    }));
+  };
+  EXPECT_THAT(troubles(with("setData", 1)), IsEmpty());
+  EXPECT_THAT(troubles(with("getData", 2)), IsEmpty());
+  const auto found = with("setData", 2);
+  ASSERT_THAT(troubles(found), ElementsAre("client.requests"));
+  EXPECT_THAT(found[0].what, testing::EndsWith("/config"));
+}
+
+TEST(Causes, ALargeReplyIsAWarningForTenMinutes) {
+  const auto with = [](int64_t when) {
+    return troubles(as_of_now(judged(14, [&](int64_t ago) {
+      return ago == when ? failing("large_reply", "a", 1, {{"bytes", 900'000}}) : Json::object();
+    })));
+  };
+  EXPECT_THAT(with(9), ElementsAre("replies.large"));
+  EXPECT_THAT(with(12), IsEmpty());
+}
+
+TEST(Causes, SessionsThatMoveOrAreRefusedOnceAfterAnOutageAreNoFault) {
+  EXPECT_THAT(troubles(judged(5,
+                              [](int64_t ago) {
+                                Json line =
+                                    ago == 2 ? failing("session_unknown", "a", 80) : Json::object();
+                                line["limited"] = {{"session_moved", 300},
+                                                   {"session_unknown", ago == 2 ? 200 : 0}};
+                                return line;
+                              })),
+              IsEmpty());
+}
+
 TEST(Causes, OneSlowFlushIsNoSlowDiskAndOneThatIsQuickAgainOnlyANote) {
   const auto with = [](int64_t flushing_ms) {
     return judged(10, [flushing_ms](int64_t ago) {
@@ -152,6 +234,23 @@ TEST(Causes, ALinkThatWasLostBeforeAServerWasStoppedIsNotPutDownToThat) {
 {"t":976000,"event":"start","text":"c"})"),
                               {}, {900'000, 980'000}, false);
   EXPECT_THAT(troubles(found), ElementsAre("link.lost"));
+}
+
+TEST(Causes, ALinkIsNotReportedAsDownWhileOneOfItsEndsRestarts) {
+  const auto found = diagnose(read_records(R"({"now":990000,"since":1,"server":1}
+{"t":900000,"s":60,"role":"follower"}
+{"t":970000,"event":"link.lost","member":2,"text":"a"}
+{"t":973100,"event":"link.made","member":2,"text":"a"}
+{"now":990000,"since":1,"server":2}
+{"t":900000,"s":60,"role":"follower"}
+{"t":970000,"event":"stop","text":"b"}
+{"t":973000,"event":"start","text":"c"}
+{"t":973100,"event":"link.made","member":1,"text":"a"})"),
+                              {}, {900'000, 990'000}, false);
+  const auto stop = std::ranges::find(found, "server.stopped", &Finding::id);
+  ASSERT_NE(stop, found.end());
+  EXPECT_FALSE(std::ranges::contains(stop->with, "link.lost", &Finding::id));
+  EXPECT_FALSE(std::ranges::contains(found, "link.lost", &Finding::id));
 }
 
 TEST(Causes, WhoWaitsForTheNextLeaderDoesSoForWhatDroveOutTheLast) {

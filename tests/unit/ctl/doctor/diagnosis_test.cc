@@ -123,6 +123,46 @@ TEST(Doctor, TellsOfCertificatesThatEndSoon) {
           "problem server 2 (h2:2181): the certificate of the client port has expired"));
 }
 
+TEST(Doctor, AdvisesARekeyWhenTheBuiltInCaExpires) {
+  auto reports = healthy();
+  const auto with_days_left = [&](int64_t days) {
+    status::Metrics& metrics = *reports[0].status.mutable_metrics();
+    metrics.set_tls_old_cas(0);
+    metrics.clear_certificates();
+    status::Metrics::Certificate& port = *metrics.add_certificates();
+    port.set_left_s(days * 86'400);
+    port.set_ca_left_s(days * 86'400);
+    return troubles(reports);
+  };
+  EXPECT_THAT(with_days_left(90), testing::IsEmpty());
+  EXPECT_THAT(with_days_left(7),
+              testing::ElementsAre("warning the ensemble: the CA expires in 7 days"));
+  EXPECT_THAT(with_days_left(-1), testing::ElementsAre("problem the ensemble: the CA has expired"));
+  const auto found = doctor::diagnose({}, reports, {}, false);
+  EXPECT_THAT(found.front().advice, testing::HasSubstr("topoctl rekey"));
+}
+
+TEST(Doctor, AdvisesAMoveOnAnotherMemberOnlyIfThereIsALeader) {
+  auto reports = healthy();
+  reports[1].machine.address_error = "it is not an address of this machine";
+  const auto advice = [&] {
+    const auto found = diagnose(reports, false);
+    return std::ranges::find(found, "server.moved", &Finding::id)->advice;
+  };
+  EXPECT_THAT(advice(), testing::HasSubstr("on another member"));
+  for (MemberReport& report : reports) report.status.set_mode(status::NOT_SERVING);
+  EXPECT_THAT(advice(), testing::HasSubstr("in every member's file"));
+}
+
+TEST(Doctor, TellsOfAnOldCheckpointAndOfAFullMemoryMap) {
+  auto reports = healthy();
+  reports[0].status.mutable_metrics()->set_checkpoint_age_ms(61'000);
+  reports[1].status.mutable_metrics()->set_store_used_bytes(900 << 20);
+  reports[1].status.mutable_metrics()->set_store_map_bytes(1 << 30);
+  EXPECT_THAT(troubles(reports), testing::UnorderedElementsAre(testing::HasSubstr("no checkpoint"),
+                                                               testing::HasSubstr("memory map")));
+}
+
 TEST(Doctor, TellsOfRevocationListsThatAreNotReplacedInTime) {
   auto reports = healthy();
   const auto expire = [&](size_t member, const std::string& left_s) {
@@ -562,8 +602,8 @@ TEST(Doctor, ANameThatAFollowerCannotResolveIsNoLostVoter) {
       "Peer 1: linked (h1:2888)\nPeer 3: waiting (cannot resolve h3: not found)\n");
   reports[2].is_guess = false;
   reports[2].error = {client::ConnectionError::kOther, "not found", "resolve"};
-  EXPECT_THAT(told_once(reports), testing::ElementsAre("server.unasked 0", "server.unasked 0",
-                                                       "link.lost 0", "quorum.thin 1"));
+  EXPECT_THAT(told_once(reports),
+              testing::ElementsAre("server.unasked 0", "server.unasked 0", "link.lost 2"));
   EXPECT_THAT(troubles(reports), Contains(HasSubstr("(server 1), because servers 2 and 3 cannot")));
   EXPECT_THAT(advice(reports), Contains(HasSubstr("/etc/hosts")).Times(2));
 }

@@ -25,16 +25,22 @@ int64_t backup_period_s(const status::Config& config) {
 void check_backup_schedule(Examination& exam) {
   const MemberReport* overdue = nullptr;
   Json numbers;
+  std::optional<int64_t> newest_s;
   for (const MemberReport& report : exam.measured()) {
-    const int64_t period_s = backup_period_s(report.config());
-    if (period_s == 0) continue;
+    if (report.config().backup_times_s().empty()) continue;
     const int64_t age_s = report.metrics().wall_clock() / 1'000 - report.config().backup_times_s(0);
-    if (age_s < 0) continue;
+    newest_s = std::min(newest_s.value_or(age_s), age_s);
+    const int64_t period_s = backup_period_s(report.config());
+    if (period_s == 0 || age_s < 0) continue;
     if (age_s <= 2 * period_s) return;
     overdue = &report;
     numbers = {{"ageMs", age_s * 1'000}, {"everyMs", period_s * 1'000}};
   }
-  if (overdue != nullptr) exam.add(Cause::kBackupOld, *overdue, numbers);
+  if (overdue != nullptr) {
+    exam.add(Cause::kBackupOld, *overdue, numbers);
+  } else if (newest_s > kOldBackupDays * kDayMs / 1'000) {
+    exam.add(Cause::kBackupOldUnscheduled, kEnsemble, {{"ageMs", *newest_s * 1'000}});
+  }
 }
 
 // A member that does not answer may be the one that takes the backups.

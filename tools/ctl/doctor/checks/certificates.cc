@@ -11,10 +11,32 @@ namespace topod::ctl::doctor {
 
 namespace {
 
+bool has_own_ca(const MemberReport& report) { return report.metrics().has_tls_old_cas(); }
+
+// The members share their CA, so the first one that expires is reported for the ensemble.
+void check_ca(Examination& exam) {
+  for (const MemberReport& report : exam.reports) {
+    for (const auto& port : report.metrics().certificates()) {
+      const int64_t days = port.ca_left_s() / (kDayMs / 1'000);
+      if (!port.has_ca_left_s() || days >= kCaWarningDays) continue;
+      exam.add(port.ca_left_s() < 0 ? Cause::kCertificateEndedCa : Cause::kCertificateEndsCa,
+               kEnsemble,
+               {{"days", days},
+                {"remedy", has_own_ca(report)
+                               ? "run `topoctl rekey` on a member, and then renew every client"
+                               : "replace the CA and the certificates that it has signed"}});
+      return;
+    }
+  }
+}
+
 void check_expiry(Examination& exam, const MemberReport& report,
                   const status::Metrics::Certificate& port) {
   const int64_t days = port.left_s() / (kDayMs / 1'000);
-  if (port.has_left_s() && days < kCertificateWarningDays) {
+  // A certificate from the built-in CA is renewed automatically, until that CA expires.
+  const bool ends_with_ca = port.has_ca_left_s() && port.ca_left_s() <= port.left_s();
+  if (port.has_left_s() && days < kCertificateWarningDays &&
+      !(ends_with_ca && has_own_ca(report))) {
     exam.add(port.left_s() < 0 ? Cause::kCertificateEnded
              : days == 0       ? Cause::kCertificateEndsToday
                                : Cause::kCertificateEnds,
@@ -91,6 +113,7 @@ int64_t revocation_sum_of(const ClusterReports& cluster) {
 }  // namespace
 
 void check_certificates(Examination& exam) {
+  check_ca(exam);
   for (const MemberReport& report : exam.measured()) {
     for (const auto& port : report.metrics().certificates()) check_expiry(exam, report, port);
     if (report.metrics().tls_retired_cas() > 0) exam.add(Cause::kCaRetired, report);

@@ -27,6 +27,9 @@ constexpr double kLeakShare = 0.2;
 constexpr double kExcessFactor = 10;
 constexpr double kRequestsPerSecond = 1'000;
 constexpr int64_t kBusyPercent = 70;
+// Every member logs these bytes, and keeps them in its history. An import is usually shorter.
+constexpr double kWrittenBytesPerSecond = 1 << 20;
+constexpr int64_t kLongWritingMs = 90'000;
 
 // The use of all servers by one client or by all clients. No file can overflow a double.
 struct Use {
@@ -127,6 +130,7 @@ class ClientLoad {
     for (const Record& record : records_) {
       for (const Minute& minute : record.minutes) check_requests(record, minute, false);
       if (record.look) check_requests(record, *record.look, true);
+      check_writers(record);
     }
   }
 
@@ -297,6 +301,32 @@ class ClientLoad {
            {"busyPercent", minute.busy_percent}});
       finding.servers = {record.server};
       finding.is_over = !is_now;
+    }
+  }
+
+  void check_writers(const Record& record) {
+    const auto heavy_writer = [](const Minute& minute) {
+      const auto found = std::ranges::find_if(minute.clients, [&](const ClientUse& one) {
+        const bool writes = one.mostly == "setData" || one.mostly == "multi" ||
+                            one.mostly.starts_with("create") || one.mostly == "Put";
+        return writes && static_cast<double>(one.bytes) > kWrittenBytesPerSecond * minute.seconds();
+      });
+      return found == minute.clients.end() ? nullptr : &*found;
+    };
+    std::optional<int64_t> since_ms;
+    for (const Minute& minute : record.minutes) {
+      const ClientUse* writer = heavy_writer(minute);
+      since_ms =
+          writer == nullptr ? std::nullopt : std::optional(since_ms.value_or(minute.from_ms));
+      if (!since_ms || minute.to_ms - *since_ms < kLongWritingMs) continue;
+      const auto path = std::ranges::max_element(minute.paths, {}, &PathUse::bytes);
+      const Minute* look = record.look_after(minute);
+      add_client(
+          Cause::kClientRequestsBytes, writer->who, *since_ms, minute.to_ms,
+          {{"writtenBytes", std::llround(static_cast<double>(writer->bytes) / minute.seconds())},
+           {"mostly", writer->mostly},
+           {"path", path == minute.paths.end() ? "/" : path->path}})
+          .is_over = look == nullptr || heavy_writer(*look) == nullptr;
     }
   }
 

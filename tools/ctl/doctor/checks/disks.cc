@@ -51,6 +51,14 @@ void check_space(Examination& exam, const MemberReport& report) {
     check_free_space(exam, report, "log", disks.log_disk_free_bytes(),
                      disks.log_disk_total_bytes());
   }
+  if (disks.store_map_bytes() > 0 &&
+      disks.store_used_bytes() / kFullStorePercent > disks.store_map_bytes() / 100) {
+    exam.add(Cause::kDiskLowMap, report,
+             {{"usedBytes", disks.store_used_bytes()}, {"mapBytes", disks.store_map_bytes()}});
+  }
+  if (disks.checkpoint_age_ms() > kOldCheckpointMs && !disks.writes_refused()) {
+    exam.add(Cause::kDiskSlowCheckpoint, report, {{"ageMs", disks.checkpoint_age_ms()}});
+  }
   // Some file systems create inodes on demand, and run out of them only when they are full.
   if (disks.has_disk_free_inodes() && disks.disk_free_inodes() < kLowInodes &&
       !report.is_short_of_space()) {

@@ -70,8 +70,8 @@ Finding& Examination::add_until(Cause cause, const Record& record, const Event& 
 void run_checks(Examination& exam) {
   for (const auto check :
        {check_servers, check_data, check_quorum, check_elections, check_links, check_disks,
-        check_memory, check_latency, check_client_load, check_client_failures, check_certificates,
-        check_backups, check_clocks, check_settings}) {
+        check_memory, check_latency, check_client_load, check_client_failures, check_locks,
+        check_certificates, check_backups, check_clocks, check_settings}) {
     check(exam);
   }
 }

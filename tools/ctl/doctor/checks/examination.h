@@ -95,6 +95,7 @@ void check_memory(Examination& exam);
 void check_latency(Examination& exam);
 void check_client_load(Examination& exam);
 void check_client_failures(Examination& exam);
+void check_locks(Examination& exam);
 void check_certificates(Examination& exam);
 void check_backups(Examination& exam);
 void check_clocks(Examination& exam);

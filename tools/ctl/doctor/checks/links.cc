@@ -70,6 +70,17 @@ Finding& add_link(Examination& exam, Cause cause, std::pair<int64_t, int64_t> en
   return finding;
 }
 
+// Returns whether the link came back because that member started, which is reported by itself.
+bool ends_with_start(const Examination& exam, int64_t member, const Interval& lost) {
+  return std::ranges::any_of(exam.timelines, [&](const Timeline& timeline) {
+    return timeline.record->server == member &&
+           std::ranges::any_of(timeline.runs, [&](const Run& run) {
+             return run.start != nullptr && run.from_ms >= lost.from_ms &&
+                    std::abs(lost.to_ms - run.from_ms) < kRelinkedWithinMs / 3;
+           });
+  });
+}
+
 void check_lost_links(Examination& exam, const Timeline& timeline) {
   const Record& record = *timeline.record;
   for (const auto& [member, intervals] : timeline.unlinked) {
@@ -77,7 +88,9 @@ void check_lost_links(Examination& exam, const Timeline& timeline) {
         record.address.empty() || std::ranges::contains(exam.records, member, &Record::server);
     for (Interval interval : intervals) {
       const bool lasts = exam.reaches_end(interval);
-      if (interval.length_ms() < kLinkReplacedMs && !lasts) continue;
+      if (!lasts &&
+          (interval.length_ms() < kLinkReplacedMs || ends_with_start(exam, member, interval)))
+        continue;
       // A guest may go for good.
       if (lasts && !is_member) interval.to_ms = interval.from_ms;
       add_link(exam, Cause::kLinkLostRecorded, {record.server, member}, interval,
@@ -161,13 +174,17 @@ void check_links_of(Examination& exam, const MemberReport& report) {
 }
 
 void check_links(Examination& exam) {
-  for (const MemberReport& report : exam.reports) {
-    const std::string& why = report.machine.address_error;
-    if (!why.empty()) exam.add(Cause::kServerMoved, report, {{"why", why}});
-    if (report.answers()) check_links_of(exam, report);
-  }
+  // A member that all others refuse comes first, so that its finding heads theirs.
   for (const MemberReport& report : exam.reports) {
     if (report.is_waiting() && exam.any(&MemberReport::answers)) check_refused_links(exam, report);
+  }
+  for (const MemberReport& report : exam.reports) {
+    const std::string& why = report.machine.address_error;
+    if (!why.empty()) {
+      exam.add(exam.any(&MemberReport::has_leader) ? Cause::kServerMoved : Cause::kServerMovedAll,
+               report, {{"why", why}});
+    }
+    if (report.answers()) check_links_of(exam, report);
   }
   for (const Timeline& timeline : exam.timelines) {
     check_lost_links(exam, timeline);

@@ -12,7 +12,12 @@ constexpr int64_t kBusyLoopCpuMs = 250;
 
 Cause cause_of_unasked(const Examination& exam, const MemberReport& report) {
   // The same CA and certificate work for another member, or are those of a healthy one.
-  if (report.is_refused() && exam.any(&MemberReport::runs)) return Cause::kServerUnaskedOdd;
+  const auto has_valid_keys = [](const MemberReport& one) {
+    return one.runs && std::ranges::none_of(one.metrics().certificates(), [](const auto& port) {
+             return port.left_s() < 0 || port.ca_left_s() < 0;
+           });
+  };
+  if (report.is_refused() && exam.any(has_valid_keys)) return Cause::kServerUnaskedOdd;
   if (report.is_unresolved()) return Cause::kServerUnaskedName;
   if (report.is_refused()) return Cause::kServerUnaskedRefused;
   if (report.needs_tls()) return Cause::kServerUnaskedTls;
