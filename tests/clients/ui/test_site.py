@@ -197,7 +197,7 @@ class Site(PageCase, ToolCase):
         self.addCleanup(mute.shutdown)
         address = f'127.0.0.1:{mute.server_address[1]}'
         page = self.page(self.site(environment={'TOPOCTL_SERVERS': address}))
-        page.await_text('global topology: the only server is unavailable')
+        page.await_text('the ensemble: the only server is unavailable')
         self.go(page, 'servers')
         page.await_text(address)
 
@@ -341,16 +341,58 @@ class Site(PageCase, ToolCase):
 
 class WithoutVitess(PageCase, ToolCase):
 
-    def test_other_znodes_are_not_taken_for_nothing(self):
+    def setUp(self):
+        super().setUp()
         self.environment = {'TOPOCTL_SERVERS': self.server.address}
+
+    def test_locks_clients_and_sessions_are_shown_and_nothing_of_vitess(self):
         page = self.page(self.site())
-        page.await_text('No keyspaces yet')
+        page.await_text('No locks are held')
         with self.client() as client:
-            make_path(client, '/jobs/locks')
-            client.create('/jobs/locks/lock-', b'worker-7', flags=Flags.EPHEMERAL_SEQUENTIAL)
-            page.await_text('The Tree view shows the 3 znodes of this ensemble')
-            self.go(page, 'locks')
-            page.await_text('worker-7')
+            make_path(client, '/billing/nightly')
+            client.create('/billing/nightly/0a1b__lock__', flags=Flags.EPHEMERAL_SEQUENTIAL)
+            session = f'{client.session_id:#x}'
+            page.await_text(f'/billing/nightly was locked by session {session}')
+            page.await_that('document.querySelector(".held").innerText.includes("/billing")')
+
+            def busiest():
+                client.get_children('/billing/nightly')
+                return page.ask('document.querySelector(".busiest").innerText')
+
+            await_that(lambda: {'127.0.0.1', '/billing/nightly'} <= set(busiest().split()), busiest)
+            for view in 'overview', 'locks', 'servers', 'tree', 'history', 'sessions':
+                self.go(page, view)
+                # topoctl's own search for a topology may be among the busiest paths.
+                self.assertNotRegex(page.text().replace('/vitess/global', '').replace('/vitess', ''),
+                                    '(?i)vitess|keyspace|shard|global|topology')
+            page.await_text('/billing/nightly/0a1b__lock__')
+            self.assertIn(session, page.text())
+
+    def test_a_znode_is_created_once_and_inherits_the_acl(self):
+        self.tool('put', '/app', '')
+        self.tool('acl', 'set', '/app', 'world:anyone:crw')
+        page = self.page(self.site('--write'), 'tree/global/app')
+
+        def create():
+            page.await_text('Create a child')
+            page.ask('[...document.querySelectorAll("button")]'
+                     '.find(one => one.textContent === "Create a child").click()')
+            page.await_text('Create the znode')
+            page.ask('''for (const field of document.querySelectorAll("dialog input, textarea")) {
+                field.value = field.tagName.toLowerCase();
+                field.dispatchEvent(new Event("input"));
+            }''')
+            page.ask('document.querySelector("dialog form").requestSubmit()')
+
+        create()
+        page.await_text('/app/input was created')
+        self.assertEqual(self.tool('get', '/app/input').out.strip(), 'textarea')
+        self.assertIn('world:anyone:crw', self.tool('acl', 'get', '/app/input').out)
+        page.ask('location.hash = "#/tree/global/app"')
+        page.await_that('document.querySelector("aside[aria-label=\'/app\']") !== null')
+        create()
+        page.await_text('already exists')
+        page.errors[:] = [error for error in page.errors if 'status of 409' not in error]
 
 
 class Layout(PageCase, ToolCase):

@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <map>
 
-#include "proto/base/address.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/reports/connections.h"
 #include "tools/ctl/reports/servers.h"
+#include "tools/ctl/top/sessions.h"
 
 namespace topod::ctl {
 
@@ -27,8 +27,6 @@ Result<int> visit_members(const Target& target, const MemberVisitor& visit) {
   return code;
 }
 
-Json member_id_json(const MemberReport& member) { return member.id ? Json(*member.id) : Json(); }
-
 // ---- sessions ----------------------------------------------------------------------------------
 
 struct SessionsOptions {
@@ -40,97 +38,31 @@ void declare_sessions(CLI::App& app, SessionsOptions& options) {
       ->type_name("ADDRESS");
 }
 
-// What the members have said about one etcd lease.
-struct ListedLease {
-  int64_t ttl_ms = 0;
-  int64_t keys = 0;
-  std::string prefix;
-  // These describe its latest grant or renewal that a member remembers.
-  std::optional<int64_t> idle_ms;
-  std::string user;  // a name in the list of clients
-  std::string client;
-  std::string server;
-  std::optional<uint32_t> server_id;
-};
-
-void read_leases(const std::string& listing, const MemberReport& member,
-                 std::map<std::string, ListedLease>& leases) {
-  for (const std::string& line : split<std::string>(listing, '\n')) {
-    auto fields = fields_in(line, ' ');
-    if (!fields.contains("lease")) continue;
-    ListedLease& lease = leases[fields["lease"]];
-    lease.ttl_ms = parse_number(fields["ttlMs"]).value_or(0);
-    lease.keys = parse_number(fields["keys"]).value_or(0);
-    lease.prefix = fields["prefix"];
-    const int64_t idle_ms = parse_number(fields["idleMs"]).value_or(-1);
-    if (idle_ms < 0 || idle_ms >= lease.idle_ms.value_or(INT64_MAX)) continue;
-    lease.idle_ms = idle_ms;
-    lease.user = fields["user"];
-    lease.client = fields["client"];
-    lease.server = member.address;
-    lease.server_id = member.id;
-  }
-}
-
-// A lease has every field of a session, so that a script can treat both alike.
-void add_lease(const std::string& id, const ListedLease& lease, Table& table, Json& json) {
-  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
-  const std::string what = "lease" + (lease.prefix.empty() ? "" : " of " + lease.prefix) +
-                           " with " + count_text(static_cast<size_t>(lease.keys), "key") +
-                           (lease.user.empty() ? "" : ", used by " + lease.user);
-  table.add({id, or_dash(lease.client), or_dash(lease.server), "-", std::to_string(lease.ttl_ms),
-             "0", what});
-  json.push_back({{"session", id},
-                  {"kind", "lease"},
-                  {"client", lease.client},
-                  {"server", lease.server},
-                  {"serverId", lease.server_id ? Json(*lease.server_id) : Json()},
-                  {"established", 0},
-                  {"timeoutMs", lease.ttl_ms},
-                  {"received", 0},
-                  {"last", "lease"},
-                  {"keys", lease.keys},
-                  {"prefix", lease.prefix},
-                  {"user", lease.user},
-                  {"idleMs", lease.idle_ms ? Json(*lease.idle_ms) : Json()}});
+// "lease of /app with 2 keys, used by app"
+std::string lease_text(const Json& lease) {
+  const auto part = [&](const char* before, const char* field) {
+    const std::string text = lease[field];
+    return text.empty() ? "" : before + text;
+  };
+  return "lease" + part(" of ", "prefix") + " with " +
+         count_text(lease["keys"].get<size_t>(), "key") + part(", used by ", "user");
 }
 
 Result<int> run_sessions(const Target& target, const SessionsOptions& options) {
+  top::SessionList list;
+  const int code = TRY(visit_members(target, std::bind_front(&top::SessionList::add, &list)));
+  const Json json = list.to_json(options.address);
   Table table({"SESSION", "CLIENT", "SERVER", "CONNECTED", "TIMEOUT ms", "REQUESTS", "LAST"});
   table.right(3).right(4).right(5);
-  Json json = Json::array();
-  std::map<std::string, ListedLease> leases;
-  const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
-    const std::string cons = TRY(ask_listing(member, "cons", asking));
-    std::vector<Connection> connections = connections_in(cons);
-    std::ranges::stable_sort(connections, {}, &Connection::established_ms);
-    for (const Connection& one : connections) {
-      const bool is_wanted = options.address.empty() || one.address == options.address;
-      if (one.session.empty() || !is_wanted) continue;
-      table.add({one.session, one.peer, member.address, age_text(wall_ms() - one.established_ms),
-                 std::to_string(one.timeout_ms), std::to_string(one.received), one.last_op});
-      json.push_back({{"session", one.session},
-                      {"kind", "session"},
-                      {"client", one.peer},
-                      {"server", member.address},
-                      {"serverId", member_id_json(member)},
-                      {"established", one.established_ms},
-                      {"timeoutMs", one.timeout_ms},
-                      {"received", one.received},
-                      {"last", one.last_op}});
-    }
-    // Only a member that knows the command counts the leases.
-    if (member.metrics().etcd_leases() > 0) {
-      read_leases(TRY(ask_listing(member, "leas", asking)), member, leases);
-    }
-    return {};
-  };
-  const int code = TRY(visit_members(target, add));
-  for (const auto& [id, lease] : leases) {
-    std::string_view peer = lease.client;
-    if (options.address.empty() || take_host(peer) == options.address) {
-      add_lease(id, lease, table, json);
-    }
+  for (const Json& one : json) {
+    const auto text = [&](const char* field) {
+      return one[field] == "" ? "-" : one[field].get<std::string>();
+    };
+    const bool is_lease = one["kind"] == "lease";
+    table.add({text("session"), text("client"), text("server"),
+               is_lease ? "-" : age_text(wall_ms() - one["established"].get<int64_t>()),
+               one["timeoutMs"].dump(), one["received"].dump(),
+               is_lease ? lease_text(one) : one["last"].get<std::string>()});
   }
   target.console().print(table, json);
   if (table.empty() && code == kDone) {

@@ -1,5 +1,6 @@
 ctl_sources += files(
   'estimate.cc',
+  'sessions.cc',
   'terminal.cc',
   'view.cc',
 )

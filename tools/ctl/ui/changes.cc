@@ -122,8 +122,8 @@ Facts facts_of(std::string_view root, const EnsembleQueues& queues) {
     if (queue.kind == Queue::Kind::kElection || queue.holders.empty()) continue;
     const Contender& holder = queue.holders.front();
     const std::string purpose = holder.reason.empty() ? "" : "for " + holder.reason + " ";
-    facts[holder.path] = {Kind::kLock, lock_name(root, queue.named), purpose + "by " + holder.who,
-                          holder.since_ms};
+    facts[holder.path] = {Kind::kLock, lock_name(root, queue.named),
+                          purpose + "by " + owner_name(holder), holder.since_ms};
   }
   return facts;
 }
@@ -136,6 +136,10 @@ Changes::Changes(int64_t now_ms) {
 }
 
 void Changes::add(Event event) {
+  // An application may take its lock many times a second, so only the latest change is kept.
+  if (event.where.starts_with('/')) {
+    std::erase_if(events_, [&](const Event& one) { return one.where == event.where; });
+  }
   const auto later = std::find_if(events_.begin(), events_.end(),
                                   [&](const Event& one) { return one.at_ms <= event.at_ms; });
   events_.insert(later, std::move(event));
@@ -162,6 +166,10 @@ void Changes::take(const std::string& part, Facts facts, int64_t now_ms) {
 }
 
 void Changes::compare(const Facts& before, const Facts& now, int64_t now_ms) {
+  for (const auto& [name, fact] : before) {
+    const std::string gone = now.contains(name) ? "" : told_gone(fact);
+    if (!gone.empty()) add({now_ms, fact.where, gone, style_of(fact)});
+  }
   for (const auto& [name, fact] : now) {
     const auto old = before.find(name);
     if (old == before.end()) {
@@ -171,10 +179,6 @@ void Changes::compare(const Facts& before, const Facts& now, int64_t now_ms) {
     } else if (old->second.value != fact.value) {
       add({now_ms, fact.where, told_after(old->second, fact), style_of(fact)});
     }
-  }
-  for (const auto& [name, fact] : before) {
-    const std::string gone = now.contains(name) ? "" : told_gone(fact);
-    if (!gone.empty()) add({now_ms, fact.where, gone, style_of(fact)});
   }
 }
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "tools/ctl/base/text.h"
-#include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/cause.h"
 
 namespace topod::ctl::ui {
 
@@ -19,17 +19,10 @@ using Severity = Finding::Severity;
 // "12:00:00" in a time as text.
 constexpr size_t kClock = 11;
 constexpr size_t kClockLength = 8;
-constexpr int64_t kLongWaitMs = 5 * 60'000;
 // Primaries in a lost cell that are named; of more, only the number.
 constexpr size_t kNamedMax = 5;
-// A shorter fsync only slows writes down, and the page shows it as a warning.
-constexpr double kFsyncProblemMs = 1'000;
 
 bool is_good(const Finding& finding) { return finding.severity == Severity::kGood; }
-
-std::string title_of(const std::string& ensemble) {
-  return ensemble == "global" ? "global topology" : "cell " + ensemble;
-}
 
 std::vector<std::string> doctor_of(const std::string& ensemble) {
   if (ensemble == "global") return {"doctor"};
@@ -57,7 +50,10 @@ class Grouping {
            std::vector<Finding> records)
       : ensembles_(ensembles), topology_(topology), records_(std::move(records)) {
     for (const JudgedEnsemble& one : ensembles_) {
-      if (one.members.silent_since_ms() != 0) silent_.insert(one.name);
+      const auto runs = [](const Json& member) { return member["state"] == "waits"; };
+      if (one.members.silent_since_ms() != 0 && std::ranges::none_of(one.members.members(), runs)) {
+        silent_.insert(one.name);
+      }
     }
   }
 
@@ -72,14 +68,10 @@ class Grouping {
       }
     }
     for (const JudgedEnsemble& one : ensembles_) {
-      if (silent_.contains(one.name) || !one.same_as.empty()) continue;
+      if (silent_.contains(one.name)) continue;
       for (const Finding& finding : one.findings) {
-        if (!is_trouble(finding)) continue;
-        if (finding.kind == Cause::kDiskSlow) {
-          add_slow_disk(one, finding);
-        } else {
-          add_finding(one, finding);
-        }
+        const bool is_own = one.same_as.empty() || finding.kind == Cause::kLockAbandoned;
+        if (is_own && is_trouble(finding)) add_finding(one, finding);
       }
     }
     for (const Finding& finding : records_) {
@@ -89,6 +81,14 @@ class Grouping {
   }
 
  private:
+  [[nodiscard]] bool has_vitess() const {
+    return ensembles_.size() > 1 || !topology_.keyspaces.empty();
+  }
+  [[nodiscard]] std::string title_of(const std::string& ensemble) const {
+    if (!has_vitess()) return kEnsemble;
+    return ensemble == "global" ? "global topology" : "cell " + ensemble;
+  }
+
   // All servers of a cell, or of global: one cause, whatever else is said of it.
   void add_silent(const JudgedEnsemble& one) {
     const size_t count = one.members.members().size();
@@ -101,18 +101,13 @@ class Grouping {
     for (const Finding& finding : one.findings) {
       if (is_trouble(finding)) add_said(finding, incident);
     }
-    if (one.name == "global") {
-      incident.advice =
-          "Check that the servers are running, then check their logs and the network path to "
-          "them.";
+    if (!incident.said.empty()) incident.advice = incident.said.front().advice;
+    if (one.name != "global") {
+      add_lost_cell(one, incident);
+    } else if (has_vitess()) {
       incident.parts = {
           "Databases keep serving with their cached topology, but nothing can be reparented or "
           "resharded."};
-    } else {
-      incident.advice =
-          "Check that the site has power and network. If it does, check the servers and their "
-          "logs.";
-      add_lost_cell(one, incident);
     }
     incidents_.push_back(std::move(incident));
   }
@@ -157,11 +152,19 @@ class Grouping {
                         ? std::ranges::find(incidents_, title_of(cell), &Incident::where)
                         : incidents_.end();
     if (incident == incidents_.end()) {
-      const std::string where = is_absent ? "server " + (*member)["id"].dump() : finding.where;
+      const bool is_lock =
+          finding.kind == Cause::kLockWait || finding.kind == Cause::kLockAbandoned;
+      std::string where = is_absent ? "server " + (*member)["id"].dump() : finding.where;
+      if (is_lock) {
+        where = "lock on " +
+                lock_name(topology_.root,
+                          std::string(where.ends_with("/locks") ? parent_of(where) : where));
+      } else if (has_vitess()) {
+        where = where == kEnsemble ? title_of(one.name) : where + " of " + one.name;
+      }
       incident = incidents_.insert(
-          incident,
-          {finding.severity, where == kEnsemble ? title_of(one.name) : where + " of " + one.name,
-           finding.what, finding.advice, doctor_of(one.name), "#/servers/" + one.name});
+          incident, {finding.severity, where, finding.what, finding.advice, doctor_of(one.name),
+                     is_lock ? "#/locks" : "#/servers/" + one.name});
       incident->id = finding.id();
       incident->since_ms = is_absent && (*member)["since"].is_number()
                                ? (*member)["since"].get<int64_t>()
@@ -170,30 +173,10 @@ class Grouping {
     add_said(finding, *incident);
     for (const Finding& effect : finding.with) {
       if (effect.where != kEnsemble || effect.is_over) continue;
-      incident->parts.push_back("Impact on " + std::string(one.name == "global" ? "the " : "") +
+      incident->parts.push_back("Impact on " +
+                                std::string(one.name == "global" && has_vitess() ? "the " : "") +
                                 title_of(one.name) + ": " + effect.what + ".");
     }
-  }
-
-  // The disks of an ensemble are usually slow together, so they make one incident.
-  void add_slow_disk(const JudgedEnsemble& one, const Finding& finding) {
-    const std::string link = "#/servers/" + one.name;
-    const bool is_problem = finding.numbers.value("flushMs", 0.0) >= kFsyncProblemMs;
-    const auto incident = std::ranges::find_if(incidents_, [&](const Incident& other) {
-      return other.id == finding.id() && other.link == link;
-    });
-    if (incident == incidents_.end()) {
-      add_finding(one, finding);
-      Incident& added = incidents_.back();
-      if (added.id == finding.id() && !is_problem) added.severity = Severity::kWarning;
-      return;
-    }
-    incident->where = "several servers of " + one.name;
-    if (is_problem && finding.severity < incident->severity) {
-      incident->severity = finding.severity;
-      incident->what = finding.what;
-    }
-    add_said(finding, *incident);
   }
 
   // ---- records -----------------------------------------------------------------------------
@@ -246,54 +229,11 @@ class Grouping {
   std::vector<Incident> incidents_;
 };
 
-std::optional<Incident> abandoned(std::string_view root, const Queue& queue, const Owners& owners) {
-  const Contender& holder = queue.holders.front();
-  const std::string why = owners.trouble_of(holder.session);
-  if (why.empty()) return std::nullopt;
-  Incident incident{Severity::kWarning,
-                    "lock on " + lock_name(root, queue.named),
-                    why,
-                    "If " + holder_text(holder) + " is no longer at work, break the lock.",
-                    {"locks", "break", "--token", hex_number(holder.token), queue.named},
-                    "#/locks"};
-  incident.id = doctor::row_of(Cause::kLockAbandoned).id.name;
-  incident.since_ms = holder.since_ms;
-  return incident;
-}
-
-std::optional<Incident> waited_for(std::string_view root, const Queue& queue, int64_t now_ms) {
-  if (queue.kind != Queue::Kind::kLock || queue.waiters.empty() || queue.holders.empty()) {
-    return std::nullopt;
-  }
-  const bool is_long =
-      std::any_of(queue.waiters.begin(), queue.waiters.end(),
-                  [&](const Contender& one) { return now_ms - one.since_ms > kLongWaitMs; });
-  if (!is_long) return std::nullopt;
-  const Contender& holder = queue.holders.front();
-  Incident incident{Severity::kWarning,
-                    "lock on " + lock_name(root, queue.named),
-                    fmt::format("{} {} waiting", queue.waiters.size(),
-                                queue.waiters.size() == 1 ? "client is" : "clients are"),
-                    "Ask " + holder.who + " whether " +
-                        (holder.reason.empty() ? "its work" : holder.reason) +
-                        " is still in progress before you break the lock.",
-                    {"locks"},
-                    "#/locks"};
-  incident.since_ms = holder.since_ms;
-  return incident;
-}
-
 }  // namespace
 
 std::vector<Incident> incidents_of(const std::vector<JudgedEnsemble>& ensembles,
-                                   const Topology& topology, const std::vector<Finding>& records,
-                                   const EnsembleQueues& global_queues, int64_t now_ms) {
+                                   const Topology& topology, const std::vector<Finding>& records) {
   std::vector<Incident> incidents = Grouping(ensembles, topology, records).run();
-  for (const Queue& queue : global_queues.queues) {
-    auto incident = abandoned(topology.root, queue, global_queues.owners);
-    if (!incident) incident = waited_for(topology.root, queue, now_ms);
-    if (incident) incidents.push_back(std::move(*incident));
-  }
   std::stable_sort(incidents.begin(), incidents.end(),
                    [](const Incident& a, const Incident& b) { return a.severity < b.severity; });
   return incidents;
@@ -316,6 +256,7 @@ Json IncidentMemory::message(const std::vector<Incident>& incidents,
     Json said = Json::array();
     for (const Finding& finding : one.said) said.push_back({finding.where, finding.what});
     list.push_back({{"severity", name_of(one.severity)},
+                    {"id", one.id},
                     {"where", one.where},
                     {"what", one.what},
                     {"advice", one.advice},

@@ -1,6 +1,5 @@
-// From findings to incidents. Doctor tells each cause of one ensemble once; here is what only the
-// whole toposphere shows: a lost cell, a shard whose records disagree, a lock that is waited for.
-// Pure.
+// Arranges the findings of doctor and validate for the page, and adds no diagnosis. The findings of
+// a lost cell, and those of one shard, each become one incident. Pure.
 #pragma once
 
 #include <cstdint>
@@ -39,9 +38,7 @@ struct Incident {
 // `records`: what validate says of the topology. The gravest first.
 [[nodiscard]] std::vector<Incident> incidents_of(const std::vector<JudgedEnsemble>& ensembles,
                                                  const Topology& topology,
-                                                 const std::vector<Finding>& records,
-                                                 const EnsembleQueues& global_queues,
-                                                 int64_t now_ms);
+                                                 const std::vector<Finding>& records);
 
 // Remembers since when each incident is known.
 class IncidentMemory {

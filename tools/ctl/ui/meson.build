@@ -13,6 +13,7 @@ ctl_sources += custom_target(
     'page/past.js',
     'page/recent.js',
     'page/servers.js',
+    'page/sessions.js',
     'page/shards.js',
     'page/state.js',
     'page/timeline.js',

@@ -27,7 +27,7 @@ Json shard_json(const std::string& name, const Record& record) {
 
 Json contender_json(const Contender& one, const Owners& owners) {
   const Owner at = owners.of(one.session);
-  return {{"who", one.who},
+  return {{"who", owner_name(one)},
           {"reason", one.reason},
           {"since", one.since_ms},
           {"session", hex_number(one.session)},
@@ -133,6 +133,11 @@ std::string lock_name(std::string_view root, const std::string& path) {
   constexpr std::string_view kShards = "/shards/";
   const size_t at = name.find(kShards);
   return at == std::string::npos ? name : name.replace(at, kShards.size(), "/");
+}
+
+std::string owner_name(const Contender& one) {
+  if (!one.who.empty()) return one.who;
+  return one.session == 0 ? "an unnamed client" : "session " + hex_number(one.session);
 }
 
 Json queues_message(std::string_view root, const std::vector<EnsembleQueues>& all,

@@ -24,6 +24,9 @@ namespace topod::ctl::ui {
 // path.
 [[nodiscard]] std::string lock_name(std::string_view root, const std::string& path);
 
+// Most recipes leave the znode empty, so the session stands in for a missing name.
+[[nodiscard]] std::string owner_name(const Contender& one);
+
 // A lock that somebody had.
 struct PastHold {
   int64_t from_ms = 0;

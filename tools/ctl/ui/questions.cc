@@ -8,7 +8,9 @@
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/nodes/value.h"
+#include "tools/ctl/top/sessions.h"
 #include "tools/ctl/top/view.h"
 
 namespace topod::ctl::ui {
@@ -141,20 +143,17 @@ Result<void> must_be_same(Znodes& session, const std::string& path, const Json& 
   return {};
 }
 
-Result<Json> write(Znodes& session, const std::string& path, const Json& asked, int32_t version) {
-  std::string bytes;
+// Returns the bytes to store. A Vitess record arrives as JSON, or as the text of that.
+Result<std::string> value_of(const std::string& path, const Json& asked) {
+  const Json value = asked.value("value", Json());
   if (const auto type = record_type_of(path)) {
-    auto encoded = encode_record(*type, asked.value("value", Json()));
+    auto encoded = encode_record(
+        *type, value.is_string() ? Json::parse(value.get<std::string>(), nullptr, false) : value);
     if (!encoded) return failure(ExitCode::kUsage, encoded.error());
-    bytes = std::move(*encoded);
-  } else {
-    if (!asked.contains("value") || !asked["value"].is_string()) {
-      return failure(ExitCode::kUsage, "the value must be text");
-    }
-    bytes = asked["value"];
+    return std::move(*encoded);
   }
-  const auto stat = TRY(session.set(path, std::move(bytes), version));
-  return Json{{"version", stat.version}};
+  if (!value.is_string()) return failure(ExitCode::kUsage, "the value must be text");
+  return value.get<std::string>();
 }
 
 // Days of a record take their time over a slow line.
@@ -184,7 +183,7 @@ Json causes_json(const std::vector<doctor::Record>& records, Span span, bool is_
 }
 
 // "past" returns the findings of the last hour, or the findings and metrics of `day`. "top" returns
-// the clients of the minute `at`, and "record" the flight recorder's data.
+// the clients of the minute `at` or of now, and "record" the flight recorder's data.
 bool is_about_past(std::string_view question) {
   return question == "past" || question == "top" || question == "record";
 }
@@ -200,8 +199,10 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   };
   if (question == "record") return ask(0);
   if (question == "top") {
-    const int64_t at_ms = TRY(moment_in(value("at")));
-    const auto records = doctor::read_records(ask(at_ms - kMinuteMs));
+    const bool is_now = value("at") == "now";
+    const int64_t at_ms =
+        is_now ? doctor::end_of(*round->records) - 2 * Stats::kStepMs : TRY(moment_in(value("at")));
+    const auto records = is_now ? *round->records : doctor::read_records(ask(at_ms - kMinuteMs));
     return json_text(
         to_json(top::View{.servers = top::servers_at("", records, at_ms),
                           .sorted_by = top::measure_named(value("sort")).value_or(0)}));
@@ -216,6 +217,34 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   Json day = causes_json(records, {from_ms, std::min(from_ms + kDayMs, wall_ms())}, is_global);
   day["figures"] = Stats::of_day(records, from_ms);
   return json_text(day);
+}
+
+// Each session has the number of its ephemeral znodes, and the first of them.
+Result<Json> sessions_json(const ToposphereMonitor& watch, const std::string& ensemble) {
+  const auto round = watch.members(ensemble);
+  const auto tree = watch.tree(ensemble);
+  if (!round || !tree) return failure(ExitCode::kNotFound, "there is no ensemble " + ensemble);
+  top::SessionList list;
+  Json skipped = Json::array();
+  for (const MemberReport& member : round->reports) {
+    const auto added = list.add(member, {kLongAnswerMs, round->tls.get()});
+    if (!added) skipped.push_back(name_of(member) + " was skipped: " + added.error().what);
+  }
+  std::map<int64_t, std::pair<size_t, std::string>> owned;
+  tree->visit([&](const Znode& znode) {
+    const int64_t owner = znode.stat.ephemeral_owner;
+    if (owner != 0) ++owned.try_emplace(owner, 0, znode.path).first->second.first;
+    return true;
+  });
+  Json sessions = list.to_json();
+  std::map<std::string, Json*> by_id;
+  for (Json& one : sessions) by_id[one["session"]] = &one;
+  for (const auto& [owner, znodes] : owned) {
+    const auto one = by_id.find(hex_number(owner));
+    if (one != by_id.end())
+      one->second->update({{"ephemerals", znodes.first}, {"path", znodes.second}});
+  }
+  return Json{{"list", std::move(sessions)}, {"skipped", std::move(skipped)}};
 }
 
 }  // namespace
@@ -254,9 +283,10 @@ std::optional<http::Answer> TreeQuestions::answer(const http::Request& request) 
   if (!request.is_post && is_about_past(asked)) {
     return answer_of(answer_of_past(asked, request.query, watch_));
   }
-  const bool is_known = request.is_post
-                            ? can_write_ && (asked == "write" || asked == "delete")
-                            : asked == "children" || asked == "search" || asked == "node";
+  const bool is_known =
+      request.is_post
+          ? can_write_ && (asked == "create" || asked == "write" || asked == "delete")
+          : asked == "children" || asked == "search" || asked == "node" || asked == "sessions";
   if (!is_known) return std::nullopt;
   return answer_of((request.is_post ? change(request) : ask(request)).map(text_of));
 }
@@ -266,6 +296,7 @@ Result<Json> TreeQuestions::ask(const http::Request& request) const {
     return search(value_in_query(request.query, "words").value_or(""));
   }
   const std::string ensemble = value_in_query(request.query, "ensemble").value_or("");
+  if (request.path == "/api/sessions") return sessions_json(watch_, ensemble);
   const std::string path = value_in_query(request.query, "path").value_or("");
   if (const std::string trouble = path_trouble(path); !trouble.empty()) {
     return failure(ExitCode::kUsage, trouble);
@@ -321,14 +352,24 @@ Result<Json> TreeQuestions::change(const http::Request& request) const {
     return failure(ExitCode::kUsage, trouble);
   }
   const auto version = asked.find("version");
-  if (version == asked.end() || !version->is_number_integer() || *version < 0) {
+  const bool creates = request.path == "/api/create";
+  if (!creates && (version == asked.end() || !version->is_number_integer() || *version < 0)) {
     return failure(ExitCode::kUsage, "the request has no expected version");
   }
   const auto tree = watch_.tree(wanted(asked, "ensemble"));
   const auto session = tree == nullptr ? nullptr : tree->session();
   if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
+  if (creates) {
+    const std::string bytes = TRY(value_of(path, asked));
+    const auto from = record_type_of(path) ? AclFrom::kAboveForFile : AclFrom::kAbove;
+    return Json{
+        {"created", TRY(create_with_parents(console_, *session, path, bytes, {}, from)).path}};
+  }
   TRY(must_be_same(*session, path, asked));
-  if (request.path == "/api/write") return write(*session, path, asked, version->get<int32_t>());
+  if (request.path == "/api/write") {
+    const std::string bytes = TRY(value_of(path, asked));
+    return Json{{"version", TRY(session->set(path, bytes, version->get<int32_t>())).version}};
+  }
   TRY(session->remove(path, version->get<int32_t>()));
   return Json{{"deleted", path}};
 }

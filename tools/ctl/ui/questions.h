@@ -38,8 +38,8 @@ class DecodedValues {
 
 class TreeQuestions {
  public:
-  TreeQuestions(const ToposphereMonitor& watch, bool can_write)
-      : watch_(watch), can_write_(can_write) {}
+  TreeQuestions(const ToposphereMonitor& watch, Console& console, bool can_write)
+      : watch_(watch), console_(console), can_write_(can_write) {}
 
   // Nothing: there is no such question.
   [[nodiscard]] std::optional<http::Answer> answer(const http::Request& request) const;
@@ -50,6 +50,7 @@ class TreeQuestions {
   [[nodiscard]] Json search(const std::string& words) const;
 
   const ToposphereMonitor& watch_;
+  Console& console_;
   const bool can_write_;
   mutable DecodedValues values_;
 };

@@ -6,6 +6,7 @@
 
 #include "server/config/version.h"
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/doctor/checks/locks.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/vitess/topology_check.h"
 
@@ -147,6 +148,12 @@ void ToposphereMonitor::put_tree(Ensemble& one) {
         " is too large to copy, so the page shows only part of its tablets and locks. "
         "Use `topoctl tablets` and `topoctl locks` to see all");
   }
+  std::vector<Znode> contenders;
+  one.tree->visit([&](const Znode& znode) {
+    if (znode.stat.ephemeral_owner != 0 || is_vitess_lock_key(znode)) contenders.push_back(znode);
+    return true;
+  });
+  one.all_queues = find_queues(contenders);
   board_.put("tree " + one.name, {{"type", "tree"},
                                   {"ensemble", one.name},
                                   {"version", one.tree_seen},
@@ -166,8 +173,6 @@ bool ToposphereMonitor::look_at_global() {
   }
   board_.put("keyspaces", keyspaces_message(topology_));
   changes_.take("records", facts_of(topology_), wall_ms());
-  // Without Vitess there may be locks all the same, as `topoctl locks` finds them.
-  look_at_queues(*global_, znodes.empty() ? global_->tree->below("/") : znodes);
   return true;
 }
 
@@ -216,12 +221,21 @@ bool ToposphereMonitor::look_at_cell(Ensemble& cell) {
   cell.troubles = std::move(own.troubles);
   board_.put("tablets " + cell.name, tablets_message(cell.name, cell.view));
   changes_.take("tablets " + cell.name, facts_of(cell.view), wall_ms());
-  look_at_queues(cell, znodes);
   return true;
 }
 
-void ToposphereMonitor::look_at_queues(Ensemble& one, const std::vector<Znode>& znodes) {
-  std::vector<Queue> queues = find_queues(znodes);
+void ToposphereMonitor::take_own_queues(Ensemble& one) {
+  if (one.tree_seen == 0) return;
+  const bool is_first_name =
+      one.name == kGlobal ||
+      (one.judged.same_as.empty() && one.round_seen != 0 && global_->round_seen != 0);
+  std::vector<Queue> queues = one.all_queues;
+  std::erase_if(queues, [&](const Queue& queue) {
+    if (is_below(queue.path, one.root)) return false;
+    return !is_first_name || std::ranges::any_of(topology_.cells, [&](const auto& cell) {
+      return cell.second.root != "/" && is_below(queue.path, cell.second.root);
+    });
+  });
   note_past_holds(one.name, one.queues.queues, queues);
   one.queues.queues = std::move(queues);
   one.poller->want_owners(!one.queues.queues.empty());
@@ -297,8 +311,16 @@ Topology ToposphereMonitor::whole_topology() const {
 }
 
 void ToposphereMonitor::judge() {
-  std::vector<EnsembleQueues> queues = {global_->queues};
-  std::vector<JudgedEnsemble> judged = {global_->judged};
+  std::vector<EnsembleQueues> queues;
+  std::vector<JudgedEnsemble> judged;
+  const auto add = [&](Ensemble& one) {
+    take_own_queues(one);
+    queues.push_back(one.queues);
+    doctor::check_abandoned_locks(one.queues.queues, one.queues.owners,
+                                  one.name == kGlobal ? "" : one.name,
+                                  judged.emplace_back(one.judged).findings);
+  };
+  add(*global_);
   const auto is_heard = [](const Ensemble& one) {
     return one.round_seen != 0 && (one.tree_seen != 0 || !one.tree->why().empty());
   };
@@ -311,8 +333,7 @@ void ToposphereMonitor::judge() {
     });
     cell->judged.same_as = first == judged.end() ? "" : first->name;
     if (first != judged.end()) same_as[name] = first->name;
-    queues.push_back(cell->queues);
-    judged.push_back(cell->judged);
+    add(*cell);
     is_known = is_known && is_heard(*cell);
   }
   board_.put("shared", {{"type", "shared"}, {"sameAs", std::move(same_as)}});
@@ -326,8 +347,8 @@ void ToposphereMonitor::judge() {
     must_check_ = false;
   }
   const int64_t now_ms = wall_ms();
-  const auto incidents = incidents_of(judged, whole_, records_, global_->queues, now_ms);
-  const bool records_agree = global_->tree_seen != 0 && !any_trouble(records_);
+  const auto incidents = incidents_of(judged, whole_, records_);
+  const bool records_agree = !topology_.keyspaces.empty() && !any_trouble(records_);
   board_.put("findings", memory_.message(incidents, judged, records_agree, now_ms));
 }
 

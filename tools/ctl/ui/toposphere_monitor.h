@@ -50,6 +50,7 @@ class ToposphereMonitor {
     uint64_t round_seen = 0;
     CellView view;                  // of a cell
     std::vector<Finding> troubles;  // found when its records were read
+    std::vector<Queue> all_queues;  // Another name for the same servers has them too.
     EnsembleQueues queues;
     JudgedEnsemble judged;
     Stats stats;
@@ -68,7 +69,8 @@ class ToposphereMonitor {
   void follow_cells();
   [[nodiscard]] bool look_at_cell(Ensemble& cell);
   [[nodiscard]] bool look_at_members(Ensemble& one);
-  void look_at_queues(Ensemble& one, const std::vector<Znode>& znodes);
+  // Takes the queues that no other name for the same servers shows.
+  void take_own_queues(Ensemble& one);
   void note_past_holds(const std::string& ensemble, const std::vector<Queue>& before,
                        const std::vector<Queue>& now);
   void judge();

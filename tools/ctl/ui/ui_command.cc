@@ -123,7 +123,7 @@ Result<int> run_ui(const Target& target, const UiOptions& options) {
   Board board;
   const Target for_history = target.of_cell("");
   const auto watch = TRY(ToposphereMonitor::start(target, board, options.can_write));
-  const TreeQuestions questions(*watch, options.can_write);
+  const TreeQuestions questions(*watch, target.console(), options.can_write);
   HistoryQuestions history(for_history, *watch, options.can_write);
   const auto site = TRY(Site::open({options.port, options.assets, options.can_write}, board,
                                    [&](const http::Request& request) {

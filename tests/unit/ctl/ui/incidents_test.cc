@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/diagnosis.h"
 
 #include "tests/unit/ctl/reports/reports.h"
@@ -57,7 +58,7 @@ JudgedEnsemble judged(const std::string& name, const std::set<uint32_t>& silent)
 std::vector<Incident> incidents(const std::vector<JudgedEnsemble>& ensembles,
                                 const Topology& topology = {},
                                 const std::vector<Finding>& records = {}) {
-  return incidents_of(ensembles, topology, records, {}, kNowMs);
+  return incidents_of(ensembles, topology, records);
 }
 
 TEST(Incidents, WhereAllServeThereAreNone) {
@@ -103,28 +104,28 @@ TEST(Incidents, AnEnsembleWithTwoNamesIsReportedOnce) {
   }
 }
 
-TEST(Incidents, SlowDisksAreOneWarningUntilAnFsyncTakesASecond) {
-  JudgedEnsemble global = judged("global", {});
-  for (int64_t id = 1; id <= 3; ++id) {
-    global.findings.push_back({.where = "server " + std::to_string(id),
-                               .what = "the disk is slow",
-                               .advice = "",
-                               .id_text = "disk.slow",
-                               .kind = Cause::kDiskSlow,
-                               .numbers = {{"flushMs", 182}},
-                               .servers = {id}});
-  }
-  auto found = incidents({global});
+TEST(Incidents, HaveTheSeverityAndTheAdviceOfDoctor) {
+  JudgedEnsemble one = judged("global", {});
+  one.findings = {doctor::finding_of(Cause::kDiskSlowNow, "server 1", {{"flushMs", 182}})};
+  const auto found = incidents({one});
   ASSERT_THAT(found, SizeIs(1));
-  EXPECT_EQ(found[0].severity, Finding::Severity::kWarning);
-  EXPECT_THAT(found[0].said, SizeIs(3));
-  global.findings.back().numbers["flushMs"] = 1'000;
-  found = incidents({global});
-  ASSERT_THAT(found, SizeIs(1));
-  EXPECT_EQ(found[0].severity, Finding::Severity::kProblem);
+  EXPECT_EQ(found[0].severity, one.findings[0].severity);
+  EXPECT_EQ(found[0].advice, one.findings[0].advice);
+  EXPECT_EQ(found[0].where, "server 1");
 }
 
-// Sentences are for people, and change.
+TEST(Incidents, ServersThatRunWithoutALeaderAreNotUnavailable) {
+  std::vector<MemberReport> waiting = reports("global", {1, 2, 3});
+  waiting[0].runs = true;
+  waiting[0].status.set_mode(status::NOT_SERVING);
+  JudgedEnsemble one{.name = "global", .members = {}, .findings = {}};
+  one.members.take(waiting, kNowMs);
+  one.findings = {doctor::finding_of(Cause::kQuorumLostRefused, kEnsemble)};
+  const auto found = incidents({one});
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].what, one.findings[0].what);
+}
+
 TEST(Incidents, DoNotDependOnWhatIsSaid) {
   const auto shown = [](const std::vector<JudgedEnsemble>& ensembles) {
     std::vector<std::pair<std::string, size_t>> places;

@@ -16,8 +16,9 @@ import {
   to_shard,
 } from './parts.js';
 import {servers_view} from './servers.js';
+import {sessions_view} from './sessions.js';
 import {shards_view} from './shards.js';
-import {deployment_name, distinct_ensembles, ensemble_of, now, state} from './state.js';
+import {deployment_name, distinct_ensembles, ensemble_of, has_vitess, now, state, title_of} from './state.js';
 import {reveal, tree_view} from './tree.js';
 import {ask, changed, close_dialog, draw_with, say, ui} from './ui.js';
 import {found_by} from './znodes.js';
@@ -29,7 +30,9 @@ const VIEWS = [
   ['servers', 'Servers', servers_view],
   ['tree', 'Tree', tree_view],
   ['history', 'History', history_view],
+  ['sessions', 'Sessions', sessions_view],
 ];
+const shown_views = () => VIEWS.filter(([id]) => id !== 'shards' || has_vitess());
 
 // ---- search over everything ----------------------------------------------------------------------
 
@@ -66,7 +69,7 @@ function hits() {
       add(
         'server',
         host_of(one),
-        `${one.address}, ${ensemble.name}, ${one.state === 'serves' ? one.role : 'unavailable'}`,
+        `${one.address}, ${title_of(ensemble.name)}, ${one.state === 'serves' ? one.role : 'unavailable'}`,
         `#/servers/${ensemble.name}`,
       ),
     );
@@ -76,7 +79,7 @@ function hits() {
     .forEach((one) => add('lock', one.name, one.holders[0].who, '#/locks'));
   const {list: nodes, count} = found_by(text) || {};
   some(nodes || [], 4).forEach((one) =>
-    add('znode', one.path, one.ensemble, to_node(one.ensemble, one.path)),
+    add('znode', one.path, has_vitess() ? one.ensemble : '', to_node(one.ensemble, one.path)),
   );
   if (count > 4) add('znode', `All ${plural(count, 'znode')}`, '', `#/tree?${encodeURIComponent(text)}`);
   return found;
@@ -149,16 +152,15 @@ function search_box() {
 // ---- dialogs -------------------------------------------------------------------------------------
 
 const WORDS_OF_KEYS = [
-  ['1 – 6', 'Switch the view'],
+  ['1, 2, …', 'Switch the view'],
   ['/', 'Search everything'],
-  ['↑ ↓ j k', 'Move through shards and znodes'],
+  ['↑ ↓ j k', 'Move through a list'],
   ['← →', 'Collapse or expand a znode'],
   ['t', 'Switch between the light and dark themes'],
   ['Esc', 'Close a dialog or the search'],
 ];
 
-const help = () => [
-  h('h2', {}, 'Terms and keyboard shortcuts'),
+const vitess_terms = () => [
   h(
     'p',
     {},
@@ -180,6 +182,11 @@ const help = () => [
     ' ensemble stores cells, keyspaces and shards, and its members are spread over the cells.',
   ),
   h('p', {class: 'legend'}, legend(), h('span', {}, h('i', {class: 'swatch stale'}), 'stale data')),
+];
+
+const help = () => [
+  h('h2', {}, has_vitess() ? 'Terms and keyboard shortcuts' : 'Keyboard shortcuts'),
+  has_vitess() ? vitess_terms() : null,
   h(
     'dl',
     {class: 'keys'},
@@ -281,7 +288,7 @@ function top_bar(view) {
     h(
       'nav',
       {'aria-label': 'Views'},
-      VIEWS.map(([id, title]) =>
+      shown_views().map(([id, title]) =>
         h(
           'a',
           {key: id, href: `#/${id}`, 'aria-current': id === view ? 'page' : undefined},
@@ -413,7 +420,8 @@ function change_theme() {
 document.addEventListener('keydown', (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
   if (ui.dialog || /^(INPUT|TEXTAREA|SELECT)$/.test(event.target.tagName)) return;
-  if (VIEWS[event.key - 1]) location.hash = `#/${VIEWS[event.key - 1][0]}`;
+  const view = shown_views()[event.key - 1];
+  if (view) location.hash = `#/${view[0]}`;
   else if (event.key === '?') ask({help: true});
   else if (event.key === 't') change_theme();
   else if (event.key === '/') {

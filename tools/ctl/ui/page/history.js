@@ -2,7 +2,7 @@
 import {get} from './api.js';
 import {h} from './dom.js';
 import {to_history} from './parts.js';
-import {all_ensembles, common_root, ensemble_of, state} from './state.js';
+import {all_ensembles, common_root, ensemble_of, has_vitess, state} from './state.js';
 import {open_timeline, timeline} from './timeline.js';
 import {ui} from './ui.js';
 
@@ -34,7 +34,7 @@ export function history_view(rest) {
     h(
       'form',
       {class: 'tools', onsubmit},
-      h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, can_merge ? all_link : null, all_ensembles().map(ensemble_link)),
+      has_vitess() && h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, can_merge ? all_link : null, all_ensembles().map(ensemble_link)),
       h('input', {name: 'path', key: ensemble + path, class: 'mono', 'aria-label': 'Path or etcd key', value: path, spellcheck: 'false'}),
       h('button', {key: 'show'}, 'Show'),
       h('span', {class: 'dim', key: 'hint'}, 'Enter a path or an etcd key, which may have been deleted.'),

@@ -2,7 +2,7 @@
 import {change, get} from './api.js';
 import {h} from './dom.js';
 import {ago, clock, copyable, empty, host_of, plural, span_of, topoctl} from './parts.js';
-import {lost_since, now, state} from './state.js';
+import {findings_on, has_vitess, lost_since, now, state} from './state.js';
 import {ask, say} from './ui.js';
 
 const HOUR = 60 * 60 * 1000;
@@ -54,7 +54,8 @@ const break_command = (queue) =>
 
 function server_name(address) {
   const members = [...state.ensembles.values()].flatMap((one) => one.members);
-  return host_of(members.find((one) => one.address === address) || {address});
+  const member = members.find((one) => one.address === address) || {address};
+  return `${member.id ?? ''} ${host_of(member)}`.trim();
 }
 
 const contender_row = (one, place, is_first) =>
@@ -104,7 +105,7 @@ export function locks_view() {
         ? list.map((queue) =>
             h(
               'article',
-              {key: queue.ensemble + queue.path, class: kind === 'lock' ? 'busy' : ''},
+              {key: queue.ensemble + queue.path, class: queue.kind === 'lock' || findings_on(`lock on ${queue.name}`).length ? 'busy' : ''},
               h('h3', {}, queue.name),
               h(
                 'table',
@@ -175,13 +176,16 @@ export function locks_view() {
   return h(
     'main',
     {class: 'page', id: 'main'},
-    part('Locks', 'lock', [
-      lost_since('global') ? 'Locks are unknown: the global ensemble is unavailable' : 'No locks are held',
-      'Vitess holds a lock while it reparents a shard, applies a schema or reshards a keyspace.',
+    part(has_vitess() ? 'Locks' : 'Locks and elections', 'lock', [
+      lost_since('global') ? 'Locks are unknown: the ensemble is unavailable' : 'No locks are held',
+      has_vitess()
+        ? 'Vitess holds a lock while it reparents a shard, applies a schema or reshards a keyspace.'
+        : 'The locks and elections of applications appear here, with their holders and waiters.',
     ]),
-    part('Elections', 'election', [
-      'No elections',
-      'Leader elections among clients appear here, with the leader and the other candidates.',
-    ]),
+    (has_vitess() || queues.some((queue) => queue.kind === 'election')) &&
+      part('Elections', 'election', [
+        'No elections',
+        'Leader elections among clients appear here, with the leader and the other candidates.',
+      ]),
   );
 }

@@ -26,15 +26,17 @@ import {
   with_command,
 } from './parts.js';
 import {recent_changes} from './recent.js';
-import {distinct_ensembles, ensemble_of, findings_on, lock_of, lock_on_shard, lost_since, state} from './state.js';
+import {busiest} from './sessions.js';
+import {distinct_ensembles, ensemble_of, findings_on, has_finding, has_vitess, lock_of, lock_on_shard, lost_since, state, title_of} from './state.js';
 import {ui} from './ui.js';
 
 // ---- what is wrong -------------------------------------------------------------------------------
 
+// The command that made the finding is offered only if its advice names no other.
 const remedy = ({advice, command}) =>
-  with_command(advice) || [
+  with_command(advice, command.slice(0, -1)) || [
     advice ? h('p', {class: 'advice'}, linked(sentence(advice))) : null,
-    command.length ? copyable(topoctl(...command)) : null,
+    command.length && !advice.includes('topoctl ') ? copyable(topoctl(...command)) : null,
   ];
 
 const incident = (one, i) =>
@@ -110,14 +112,16 @@ function verdict() {
       h(
         'ul',
         {},
-        good.map(([where, what]) => h('li', {}, icon('good'), h('span', {}, h('b', {}, where), ': ', with_code(what)))),
+        good.map(([where, what]) => h('li', {}, icon('good'), h('span', {}, h('b', {}, where.replace(/^global/, title_of)), ': ', with_code(what)))),
       ),
     ),
   );
 }
 
+const LOCKS_MAX = 15;
+
 const held_now = () => {
-  const locks = state.queues.filter((one) => one.kind === 'lock');
+  const locks = state.queues.filter((one) => one.kind !== 'election').sort((a, b) => b.waiters.length - a.waiters.length);
   return h(
     'section',
     {class: 'held'},
@@ -129,7 +133,7 @@ const held_now = () => {
           h(
             'tbody',
             {},
-            locks.map((one) =>
+            locks.slice(0, LOCKS_MAX).map((one) =>
               h(
                 'tr',
                 {key: one.ensemble + one.path},
@@ -138,11 +142,11 @@ const held_now = () => {
                   {},
                   h('a', {href: '#/locks'}, h('b', {}, one.name)),
                   ' ',
-                  one.holders[0].reason,
+                  one.holders[0].reason || h('span', {class: 'dim'}, one.holders[0].who),
                 ),
                 h(
                   'td',
-                  {class: one.waiters.length ? 'tight' : ''},
+                  {class: one.waiters.length && one.kind === 'lock' ? 'tight' : ''},
                   one.waiters.length ? plural(one.waiters.length, 'waiter') : '',
                 ),
                 h('td', {class: 'num'}, ago(one.holders[0].since)),
@@ -153,8 +157,9 @@ const held_now = () => {
       : h(
           'p',
           {class: 'dim none'},
-          lost_since('global') ? 'Locks are unknown: the global ensemble is unavailable.' : 'No locks are held.',
+          lost_since('global') ? 'Locks are unknown: the ensemble is unavailable.' : 'No locks are held.',
         ),
+    locks.length > LOCKS_MAX ? h('p', {class: 'more'}, h('a', {href: '#/locks'}, plural(locks.length - LOCKS_MAX, 'more lock'))) : null,
   );
 };
 
@@ -208,7 +213,7 @@ export function picture_head(is_of_shards) {
     'div',
     {role: 'row', class: 'row head'},
     h('div', {role: 'columnheader', class: 'label'}, is_of_shards ? 'Shard' : ''),
-    is_of_shards ? head('global', 'Primary', h('span', {class: 'age'}, 'Since')) : head('global', 'global'),
+    is_of_shards ? head('global', 'Primary', h('span', {class: 'age'}, 'Since')) : head('global', title_of('global')),
     state.cells.map((cell) => head(cell, cell)),
   );
 }
@@ -398,7 +403,7 @@ function disk_of(ensemble) {
   const known = ensemble.members.filter((one) => one.free !== null);
   if (!known.length) return [h('span', {class: 'spark'}), h('b', {}, '–')];
   const least = known.reduce((a, b) => (b.free < a.free ? b : a));
-  const tight = least.free < 2 * 2 ** 30;
+  const tight = has_finding('disk.low', least.address);
   return [
     h(
       'span',
@@ -412,26 +417,6 @@ function disk_of(ensemble) {
 // So many rows of shards, and above that of keyspaces, leave room for what else the screen has.
 const SHARDS_MAX = 16;
 const KEYSPACES_MAX = 12;
-
-// Those that every ensemble has from the beginning.
-const OWN_ZNODES = 4;
-
-function without_keyspaces() {
-  const others = state.trees.get('global').znodes - OWN_ZNODES;
-  return others > 0 && !state.cells.length
-    ? empty(
-        'No Vitess topology',
-        `${state.hello.root} contains no topology. The Tree view shows the `,
-        h('a', {class: 'goto', href: '#/tree'}, plural(others, 'znode')),
-        ' of this ensemble.',
-      )
-    : empty(
-        'No keyspaces yet',
-        'Cells appear here when Vitess or ',
-        h('code', {}, 'topoctl cells add'),
-        ' creates them. Keyspaces, shards and tablets appear when Vitess creates them.',
-      );
-}
 
 function picture() {
   const many = state.shards.size > SHARDS_MAX;
@@ -503,14 +488,7 @@ function picture() {
           ),
         )
       : null,
-    state.keyspaces.length
-      ? null
-      : !state.trees.has('global')
-        ? empty(
-            'The topology has not been read yet',
-            'Cells, keyspaces and shards appear when a global server responds.',
-          )
-        : without_keyspaces(),
+    has_vitess() && !state.keyspaces.length && empty('No keyspaces yet', 'Keyspaces, shards and tablets appear when Vitess creates them.'),
   );
 }
 
@@ -526,5 +504,5 @@ export const overview = () =>
     'main',
     {class: 'overview', id: 'main'},
     verdict(),
-    h('div', {class: 'picture'}, picture(), h('div', {class: 'below'}, recent_changes(), held_now())),
+    h('div', {class: 'picture'}, picture(), !has_vitess() && busiest('global'), h('div', {class: 'below'}, recent_changes(), held_now())),
   );

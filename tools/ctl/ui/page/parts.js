@@ -1,6 +1,6 @@
 // Words, numbers and small parts that several views use.
 import {h, UNPRINTABLE, utf8_bytes} from './dom.js';
-import {now, state} from './state.js';
+import {distinct_ensembles, now, state} from './state.js';
 import {changed, ui} from './ui.js';
 
 // ---- addresses -----------------------------------------------------------------------------------
@@ -121,6 +121,17 @@ export function long_name(name, behind = 0) {
   return [end ? h('span', {class: 'start'}, name.slice(0, end)) : null, name.slice(end)];
 }
 
+export const ensemble_choice = (view, chosen) =>
+  distinct_ensembles().length < 2
+    ? null
+    : h(
+        'div',
+        {class: 'choice', role: 'group', 'aria-label': 'Ensemble'},
+        distinct_ensembles().map((name) =>
+          h('a', {key: name, href: `#/${view}/${name}`, 'aria-current': name === chosen ? 'true' : undefined}, name),
+        ),
+      );
+
 export const empty = (title, ...rest) => h('div', {class: 'empty'}, h('b', {}, title), h('p', {}, rest));
 
 const DIFF_CLASSES = {'+': 'came', '-': 'went'};
@@ -168,12 +179,17 @@ export function copyable(text) {
   );
 }
 
-// A Vitess command or a whole record at the end of the advice goes into a box for copying. The
-// result is null if the advice ends otherwise.
-export function with_command(advice) {
-  const [, text, cure] = /^(.*?(?::|run)) ((?:vtctldclient|topoctl put) .*)$/s.exec(advice) || [];
+// A command at the end of the advice goes into a box for copying. One of topoctl gets the options
+// for these servers, and `cell`. The result is null if the advice ends otherwise.
+export function with_command(advice, cell = []) {
+  const [, text, cure] = /^(.*?(?::|run)) ((?:vtctldclient|topoctl) .*)$/s.exec(advice) || [];
   if (!cure) return null;
-  return [h('p', {class: 'advice'}, linked(sentence(text.replace(/:$/, '')).replace(/\.?$/, ':'))), copyable(cure)];
+  const is_complete = !cure.startsWith('topoctl') || cure.startsWith('topoctl put');
+  const options = [...(cure.includes(' --cell ') ? [] : cell), ...state.hello.options].map(in_shell);
+  return [
+    h('p', {class: 'advice'}, linked(sentence(text.replace(/:$/, '')).replace(/\.?$/, ':'))),
+    copyable(is_complete ? cure : ['topoctl', ...options, cure.slice('topoctl '.length)].join(' ')),
+  ];
 }
 
 function show_row(id, row, height) {

@@ -23,7 +23,7 @@ const COLUMNS = [
 // The last answer to each kind of question: {answer} or {why}, neither while it is asked.
 const known = new Map();
 
-function asked(question, values, may_change) {
+export function asked(question, values, may_change) {
   const key = JSON.stringify(values);
   let last = known.get(question);
   if (!last || last.key !== key) known.set(question, (last = {key, due: 0}));
@@ -120,6 +120,26 @@ function heading([name, title, , , kind]) {
   );
 }
 
+export const client_table = (clients) =>
+  h(
+    'table',
+    {class: 'plain'},
+    h('thead', {}, h('tr', {}, h('th', {}, 'Client'), COLUMNS.map(heading), h('th', {class: 'middle'}, 'Top request'))),
+    h(
+      'tbody',
+      {},
+      clients.map((one) =>
+        h(
+          'tr',
+          {key: one.who},
+          h('td', {class: 'who'}, one.who),
+          COLUMNS.map(([, , key, text, kind]) => h('td', {class: `num ${kind}`}, one[key] ? text(one[key]) : '')),
+          h('td', {class: 'middle'}, one.mostly),
+        ),
+      ),
+    ),
+  );
+
 export function clients_of(ensemble) {
   if (ui.minute === null) return null;
   const {answer, why} = asked('top', {ensemble, at: ui.minute, sort: ui.sort}, ui.minute > now() - 60000);
@@ -130,24 +150,7 @@ export function clients_of(ensemble) {
     'div',
     {class: 'clients'},
     h('h3', {}, `Clients from ${clock(answer.from)} to ${clock(answer.to)}`),
-    h(
-      'table',
-      {class: 'plain'},
-      h('thead', {}, h('tr', {}, h('th', {}, 'Client'), COLUMNS.map(heading), h('th', {class: 'middle'}, 'Top request'))),
-      h(
-        'tbody',
-        {},
-        answer.clients.map((one) =>
-          h(
-            'tr',
-            {key: one.who},
-            h('td', {class: 'who'}, one.who),
-            COLUMNS.map(([, , key, text, kind]) => h('td', {class: `num ${kind}`}, one[key] ? text(one[key]) : '')),
-            h('td', {class: 'middle'}, one.mostly),
-          ),
-        ),
-      ),
-    ),
+    client_table(answer.clients),
     h('p', {class: 'dim who'}, answer.paths.map((one) => `${one.path} ${Math.round(one.percent)} %`).join(' · ')),
     copyable(topoctl(...(ensemble === 'global' ? [] : ['--cell', ensemble]), 'top', '--at', moment)),
   );

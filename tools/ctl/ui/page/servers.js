@@ -1,9 +1,9 @@
 // Every server of every ensemble, and how the chosen ensemble has fared.
 import {line_chart} from './chart.js';
 import {h} from './dom.js';
-import {ago, bytes, clock, day_and_clock, empty, host_of, icon, in_ms, latency_kind, per_second, short_number, told, whole, with_code} from './parts.js';
+import {ago, bytes, clock, day_and_clock, empty, ensemble_choice, host_of, icon, in_ms, latency_kind, per_second, short_number, told, whole, with_code} from './parts.js';
 import {causes_of, choose_minute, clients_of, past_of} from './past.js';
-import {distinct_ensembles, ensemble_of, names_of, now, state} from './state.js';
+import {distinct_ensembles, ensemble_of, has_finding, names_of, now, state} from './state.js';
 import {changed, ui} from './ui.js';
 
 const CHARTS = [
@@ -22,7 +22,7 @@ const SPANS = [
 
 function server_row(one) {
   const silent = one.state !== 'serves';
-  const tight = one.free !== null && one.free < 2 * 2 ** 30;
+  const tight = has_finding('disk.low', one.address);
   return h(
     'tr',
     {key: one.address, class: silent ? 'stale' : ''},
@@ -64,7 +64,7 @@ function choose_span(span, day) {
   changed();
 }
 
-function figures_of(chosen, live, ensembles) {
+function figures_of(chosen, live) {
   const past = past_of(chosen.name);
   const figures = (ui.day && past.answer && past.answer.figures) || live;
   const all_points = figures.members.length ? figures.series.requests[0].length : 2;
@@ -94,21 +94,7 @@ function figures_of(chosen, live, ensembles) {
       'div',
       {class: 'tools'},
       h('h2', {}, names_of(chosen.name)),
-      h(
-        'div',
-        {class: 'choice', role: 'group', 'aria-label': 'Ensemble'},
-        ensembles.map((one) =>
-          h(
-            'a',
-            {
-              key: one.name,
-              href: `#/servers/${one.name}`,
-              'aria-current': one.name === chosen.name ? 'true' : undefined,
-            },
-            one.name,
-          ),
-        ),
-      ),
+      ensemble_choice('servers', chosen.name),
       h(
         'div',
         {class: 'choice', role: 'group', 'aria-label': 'Time'},
@@ -240,6 +226,6 @@ export function servers_view(rest) {
         );
       }),
     ),
-    figures && figures.members.length ? figures_of(chosen, figures, ensembles) : null,
+    figures && figures.members.length ? figures_of(chosen, figures) : null,
   );
 }

@@ -138,14 +138,19 @@ export function common_path(paths) {
 }
 // The history of this path has the changes of the global topology and of all cells.
 export const common_root = () =>
-  common_path([state.hello.root, ...state.cells.map((cell) => ensemble_of(cell).root).filter(Boolean)]);
+  has_vitess() ? common_path([state.hello.root, ...state.cells.map((cell) => ensemble_of(cell).root).filter(Boolean)]) : '/';
 export const distinct_ensembles = () => all_ensembles().filter((name) => !state.same_as.has(name));
 // "global, zone1" for servers that hold both topologies.
-export const names_of = (name) => [name, ...state.cells.filter((cell) => state.same_as.get(cell) === name)].join(', ');
+export const names_of = (name) => [title_of(name), ...state.cells.filter((cell) => state.same_as.get(cell) === name)].join(', ');
 export function deployment_name() {
   const {deployment, members} = ensemble_of('global');
   return deployment || state.hello.context || (members.length ? members[0].address : 'topoctl ui');
 }
+export const has_vitess = () => state.cells.length > 0 || state.keyspaces.length > 0;
+// "global" is a term of Vitess. Without it, there is only one ensemble.
+export const title_of = (name) => (has_vitess() ? name : 'ensemble');
+export const has_finding = (id, server) =>
+  Boolean(state.findings?.incidents.some((one) => one.id === id && one.where.includes(server)));
 export const lost_since = (name) => ensemble_of(name).lost;
 
 export const findings_on = (id) =>

@@ -14,7 +14,7 @@ import {
   whole,
   with_code,
 } from './parts.js';
-import {common_path, state} from './state.js';
+import {common_path, has_vitess, state} from './state.js';
 import {changed, ui} from './ui.js';
 import {undo_button} from './undo.js';
 
@@ -117,7 +117,7 @@ function group_item(shown, group, index) {
       ' ago) by ',
       h('b', {class: 'author'}, group.author || 'the server'),
       SOURCES[group.via] ? ` (${SOURCES[group.via]})` : '',
-      group.title ? '' : ` in ${group.changes[0].ensemble}`,
+      group.title || !has_vitess() ? '' : ` in ${group.changes[0].ensemble}`,
     ),
     h(
       'button',

@@ -18,10 +18,10 @@ import {
   windowed,
   with_code,
 } from './parts.js';
-import {all_ensembles, ensemble_of, lost_since, state} from './state.js';
+import {all_ensembles, ensemble_of, has_vitess, lost_since, state, title_of} from './state.js';
 import {narrow} from './shards.js';
 import {timeline} from './timeline.js';
-import {ask, changed, say, ui} from './ui.js';
+import {ask, changed, close_dialog, say, ui} from './ui.js';
 import {children_of, found_by, node_at} from './znodes.js';
 
 // Unfolds what is above a znode that an address names.
@@ -49,7 +49,7 @@ function tree_rows() {
       rows.push({id: `${id} more`, ensemble, path, name: more, depth: depth + 1, node: {children: 0}});
     }
   };
-  for (const ensemble of all_ensembles()) add(ensemble, '/', ensemble, 0, {children: 1});
+  for (const ensemble of all_ensembles()) add(ensemble, '/', title_of(ensemble), 0, {children: 1});
   return rows;
 }
 
@@ -216,6 +216,48 @@ function editor(node, ensemble) {
   );
 }
 
+function creation_form(draft) {
+  const field = (name) => ({
+    value: draft[name],
+    spellcheck: 'false',
+    oninput: (event) => {
+      draft[name] = event.target.value;
+      changed();
+    },
+  });
+  const onsubmit = async (event) => {
+    event.preventDefault();
+    try {
+      const {created} = await change('create', {ensemble: draft.ensemble, path: below(draft.parent, draft.name), value: draft.value});
+      close_dialog();
+      location.hash = to_node(draft.ensemble, created);
+      say(`${created} was created.`);
+    } catch (error) {
+      draft.error = error.message;
+      changed();
+    }
+  };
+  return h(
+    'form',
+    {class: 'editor', onsubmit},
+    h('h2', {}, draft.title),
+    h('label', {}, 'Name', h('input', {...field('name'), autocomplete: 'off'})),
+    h('textarea', {...field('value'), 'aria-label': 'Value', placeholder: 'Value', rows: 8}),
+    h('p', {class: draft.error ? 'lost' : 'dim', role: 'status'}, draft.error || 'The znode is persistent, and inherits the ACL of its parent.'),
+    h(
+      'p',
+      {class: 'buttons'},
+      h('button', {class: 'main', disabled: !draft.name}, 'Create the znode'),
+      h('button', {type: 'button', onclick: close_dialog}, 'Cancel'),
+    ),
+  );
+}
+
+function create_button(ensemble, parent, label = 'Create a child') {
+  const draft = {title: `Create a znode in ${parent}`, content: creation_form, ensemble, parent, name: '', value: ''};
+  return h('button', {type: 'button', onclick: () => ask(draft)}, label);
+}
+
 // The shard that a record is about.
 function related(node) {
   if (node.kind === 'Tablet') return `${node.value.keyspace}/${node.value.shard}`;
@@ -272,7 +314,7 @@ function node_detail(ensemble, path) {
       h(
         'h2',
         {class: 'crumbs'},
-        h('a', {href: to_node(ensemble, '/')}, ensemble),
+        h('a', {href: to_node(ensemble, '/')}, title_of(ensemble)),
         parts.map((part, i) => [
           '/',
           h('a', {key: i, href: to_node(ensemble, `/${parts.slice(0, i + 1).join('/')}`)}, part),
@@ -326,11 +368,11 @@ function node_detail(ensemble, path) {
                 {class: 'value', tabindex: 0},
                 typeof node.value === 'string' ? node.value : json_lines(node.value),
               ),
-          state.hello.write && is_editable && !lost
+          state.hello.write && !node.denied && !lost
             ? h(
                 'p',
                 {class: 'buttons'},
-                h(
+                is_editable && h(
                   'button',
                   {
                     type: 'button',
@@ -341,7 +383,8 @@ function node_detail(ensemble, path) {
                   },
                   'Edit',
                 ),
-                h(
+                !node.owner && create_button(ensemble, path),
+                is_editable && path !== '/' && h(
                   'button',
                   {
                     type: 'button',
@@ -461,7 +504,7 @@ export function tree_view(rest) {
                   style: {'padding-left': `${8 + row.depth * 15}px`},
                 },
                 row.is_found
-                  ? h('span', {class: 'from dim'}, row.ensemble)
+                  ? h('span', {class: 'from dim'}, has_vitess() && row.ensemble)
                   : h('button', {
                       type: 'button',
                       tabindex: -1,
@@ -506,8 +549,11 @@ export function tree_view(rest) {
           {class: 'detail none'},
           empty(
             'Select a znode',
-            'Each ensemble has its own tree. Vitess stores cells, keyspaces and shards in the global tree, and tablets in the tree of their cell.',
+            has_vitess()
+              ? 'Each ensemble has its own tree. Vitess stores cells, keyspaces and shards in the global tree, and tablets in the tree of their cell.'
+              : 'Its value, history, ACL and Stat appear here.',
           ),
+          state.hello.write && h('p', {class: 'buttons'}, create_button('global', '/', 'Create a znode')),
         ),
   );
 }

@@ -2,6 +2,7 @@
 export const ui = {
   filter: '',
   looking: '',
+  session: '',
   open: new Set(['global/']),
   scrolled: {},
   span: 1,
