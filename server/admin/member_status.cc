@@ -206,7 +206,8 @@ void put_metrics(const Stats& stats, const AdminSource& source, const Reader& re
   out.set_uptime(stats.uptime_ms);
   out.set_wall_clock(stats.now.wall_ms);
   out.set_open_file_descriptor_count(as_signed(machine.open_files));
-  out.set_max_file_descriptor_count(as_signed(stats.open_files_max));
+  out.set_max_file_descriptor_count(
+      as_signed(machine.open_files_max != 0 ? machine.open_files_max : stats.open_files_max));
   put_client_metrics(stats, out);
   if (reader.scope == Reader::Scope::kAll) put_prefixes(source, out);
   put_consensus_metrics(stats, out);

@@ -49,6 +49,7 @@ struct LockWait {
   uint64_t waiters = 0;
   SessionId holder;
   int64_t hold_us = 0;
+  bool is_lock = true;  // Otherwise it may be an election.
 };
 
 // Since the start, of both protocols.

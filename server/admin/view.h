@@ -110,6 +110,7 @@ struct MachineStats {
   std::optional<system::DiskSize> data_disk;
   std::optional<system::DiskSize> log_disk;
   uint64_t open_files = 0;
+  uint64_t open_files_max = 0;
   bool is_log_missing = false;
   bool are_files_unusable = false;
   bool is_remounted = false;

@@ -92,6 +92,7 @@ admin::MachineStats Administration::machine_stats() const {
   return {.data_disk = sample.data_disk,
           .log_disk = sample.log_disk,
           .open_files = sample.open_files,
+          .open_files_max = sample.open_files_max,
           .is_log_missing = sample.is_log_missing,
           .are_files_unusable = !sample.error.empty(),
           .is_remounted = sample.is_remounted,

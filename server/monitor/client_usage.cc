@@ -101,7 +101,7 @@ void ClientUsage::write(size_t count, Json& line) const {
                         {"waiters", lock_wait->waiters},
                         {"holder", system::hex(lock_wait->holder.value())},
                         {"heldMs", whole_ms(lock_wait->hold_us)},
-                        {"isLock", true}};  // Earlier versions also recorded elections.
+                        {"isLock", lock_wait->is_lock}};
   }
   std::set<std::string_view> named;
   for (const Sketch& sketch : sketches) {

@@ -63,14 +63,20 @@ bool is_of_lock_recipe(std::string_view name) {
          prefix.ends_with("__WRIT__");
 }
 
-// Returns whether the path contains the word in any case, but not as the end of "block" or "clock".
-bool has_word(std::string_view path, std::string_view word) {
-  const auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
-  const auto text = path | std::views::transform(lower) | std::ranges::to<std::string>();
-  for (size_t at = text.find(word); at != std::string::npos; at = text.find(word, at + 1)) {
-    if (word != "lock" || (text[at - 1] != 'b' && text[at - 1] != 'c')) return true;
-  }
-  return false;
+// Returns whether the path has one of these words in any case, perhaps with a final s. A capital
+// letter may begin a word, as in "jobLock".
+bool has_word(std::string_view path, std::initializer_list<std::string_view> words) {
+  const auto is_one_word = [](unsigned char a, unsigned char b) {
+    return std::isalpha(a) != 0 &&
+           (std::islower(b) != 0 || (std::isupper(a) != 0 && std::isupper(b) != 0));
+  };
+  return std::ranges::any_of(path | std::views::chunk_by(is_one_word), [&](const auto& letters) {
+    std::string word;
+    for (const char c : letters)
+      word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (word.ends_with('s')) word.pop_back();
+    return std::ranges::contains(words, word);
+  });
 }
 
 // Applications may have a queue for each user or order, so its own name is left out of the label,
@@ -147,13 +153,13 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
     queue.is_vitess_lock = state::is_vitess_lock_queue(path);
     queue.path_hash = std::hash<std::string>()(path);
     // Vitess keeps the candidates of its elections in "elections/NAME/locks".
-    queue.may_be_lock = is_of_lock_recipe(tree.name(slot)) && !has_word(path, "election") &&
-                        !has_word(path, "leader");
+    queue.may_be_lock =
+        is_of_lock_recipe(tree.name(slot)) && !has_word(path, {"election", "leader"});
     const auto holds = short_holds_.find(queue.path_hash);
     const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
     queue.is_real_lock =
         queue.is_vitess_lock ||
-        (queue.may_be_lock && (was_lock || has_word(path, "lock") || has_word(path, "mutex")));
+        (queue.may_be_lock && (was_lock || has_word(path, {"lock", "mutex", "mutexe"})));
   }
   parents_.emplace(id, directory);
   Contender contender;
@@ -189,7 +195,7 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
       if (contender.since_us) stats.hold_us.add(now_us - *contender.since_us);
     }
   }
-  if (queue.may_be_lock && !queue.is_real_lock && contender.since_us &&
+  if (queue.may_be_lock && !queue.is_real_lock && contender.holds && contender.since_us &&
       now_us - *contender.since_us < kShortHoldUs &&
       state.sessions.find(contender.session) != nullptr) {
     if (short_holds_.size() >= contenders_max_) short_holds_.clear();
@@ -229,13 +235,14 @@ void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from
 }
 
 std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree, size_t count,
-                                                        int64_t min_us, int64_t now_us) const {
+                                                        int64_t min_us, int64_t now_us,
+                                                        bool with_unsure) const {
   const auto age_us = [&](const Contender& one) {
     return now_us - one.since_us.value_or(restarted_us_);
   };
   std::vector<std::pair<NodeId, admin::LockWait>> found;
   for (const auto& [directory, queue] : queues_) {
-    if (!queue.is_real_lock) continue;
+    if (!queue.is_real_lock && !(with_unsure && queue.may_be_lock)) continue;
     const auto& contenders = queue.contenders;
     const auto waiter = std::find_if(contenders.begin(), contenders.end(),
                                      [](const auto& one) { return !one.second.holds; });
@@ -246,10 +253,12 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
         admin::LockWait{.wait_us = age_us(waiter->second),
                         .waiters = static_cast<uint64_t>(std::distance(waiter, contenders.end())),
                         .holder = holder.session,
-                        .hold_us = age_us(holder)});
+                        .hold_us = age_us(holder),
+                        .is_lock = queue.is_real_lock});
   }
-  std::ranges::sort(found, {},
-                    [&](const auto& one) { return std::pair(-one.second.wait_us, one.first); });
+  std::ranges::sort(found, {}, [&](const auto& one) {
+    return std::tuple(!one.second.is_lock, -one.second.wait_us, one.first);
+  });
   std::vector<admin::LockWait> longest;
   for (auto& [directory, wait] : found) {
     if (longest.size() == count) break;

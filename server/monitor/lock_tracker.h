@@ -7,7 +7,7 @@
 // The standbys of an election and the members of a group wait for as long as all is well, and some
 // elections use the names of a lock recipe. Current waits and holds are therefore reported only for
 // a *real lock*. That is the queue of a lock recipe whose path says "lock" or "mutex", or whose
-// contenders have often left it quickly, unless the path says "election" or "leader".
+// holders have often released it quickly, unless the path says "election" or "leader".
 //
 // Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once
@@ -47,7 +47,7 @@ class LockTracker {
   // A label has over 50 series, so there are few labels, and they rarely change.
   static constexpr size_t kPrefixesMax = 16;
   static constexpr int64_t kPrefixIdleMs = 86'400'000;
-  // Leaders and standbys stay, so this many short holds or waits show that a queue is a lock.
+  // A leader keeps its post, so this many short holds show that a queue is a lock.
   static constexpr uint32_t kShortHoldsOfLock = 10;
   static constexpr int64_t kShortHoldUs = 30'000'000;
   // Contenders followed at the same time; further ones are only counted.
@@ -71,8 +71,10 @@ class LockTracker {
   // Indexed like the slots of `labels`.
   [[nodiscard]] std::vector<Present> present(int64_t now_us) const;
   // Up to `count` real locks whose first waiter has waited for `min_us` or more, longest first.
+  // `with_unsure` appends the queues that are either a lock or an election.
   [[nodiscard]] std::vector<admin::LockWait> longest_waits(const state::Tree& tree, size_t count,
-                                                           int64_t min_us, int64_t now_us) const;
+                                                           int64_t min_us, int64_t now_us,
+                                                           bool with_unsure = false) const;
   // A contender that has a lease, or that is permanent and has the lease 0.
   struct EtcdKey {
     NodeId queue;

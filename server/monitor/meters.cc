@@ -167,8 +167,8 @@ Connection* Meters::find(ConnectionId id) const {
 }
 
 std::vector<admin::LockWait> Meters::longest_lock_waits(size_t count, int64_t min_us,
-                                                        int64_t now_us) const {
-  auto waits = locks_.longest_waits(replica_.state().tree, count, min_us, now_us);
+                                                        int64_t now_us, bool with_unsure) const {
+  auto waits = locks_.longest_waits(replica_.state().tree, count, min_us, now_us, with_unsure);
   if (path_depth_ == 0 && !waits.empty()) {
     // Paths are not wanted. One truncated path remains, so that the wait is still reported.
     waits.resize(1);
@@ -240,7 +240,7 @@ ClientUsage Meters::end_look(int64_t now_us) {
     client_usage_.path_requests.add(path, requests);
     client_usage_.path_bytes.add(path, bytes);
   });
-  auto waits = longest_lock_waits(1, kRecordedLockWaitMinUs, now_us);
+  auto waits = longest_lock_waits(1, kRecordedLockWaitMinUs, now_us, /*with_unsure=*/true);
   if (!waits.empty()) client_usage_.lock_wait = std::move(waits.front());
   log_.tick(system::coarse_ms());
   return std::exchange(client_usage_, {});

@@ -60,7 +60,8 @@ class Meters final : public loop::Observer {
   [[nodiscard]] std::map<std::string, bool> lasting_locks(size_t count, Moment now) const;
   // As `LockTracker::longest_waits`.
   [[nodiscard]] std::vector<admin::LockWait> longest_lock_waits(size_t count, int64_t min_us,
-                                                                int64_t now_us) const;
+                                                                int64_t now_us,
+                                                                bool with_unsure = false) const;
   [[nodiscard]] const admin::FailureCounts& failure_counts() const { return failure_counts_; }
 
  private:

@@ -152,6 +152,7 @@ FileSample sample_files(const SampledPaths& paths) {
   }
   sample.backup_error = escaped(read_backup_note(paths.data_dir + "/backup-error").value_or(""));
   sample.open_files = count_open_files();
+  if (rlimit limit{}; getrlimit(RLIMIT_NOFILE, &limit) == 0) sample.open_files_max = limit.rlim_cur;
   if (is_missing(paths.identity_file)) sample.missing_file = paths.identity_file;
   if (struct stat status{}; stat(paths.data_dir.c_str(), &status) == 0)
     sample.data_device = status.st_dev;

@@ -33,6 +33,7 @@ struct FileSample {
   std::optional<std::string> backup_times;
   std::string backup_error;
   uint64_t open_files = 0;
+  uint64_t open_files_max = 0;  // An operator can change the limit of a running process.
   std::string missing_file;     // The identity file is named here if it was deleted.
   bool is_remounted = false;    // That file is missing because the device has changed.
   bool is_log_missing = false;  // The WAL's directory, or each of its segments, was deleted.

@@ -64,6 +64,7 @@ groups:
       - alert: TopodQuorumAtRisk
         # If no member serves, quorum is already lost, and TopodNoLeader fires. A member that is not
         # scraped counts if the leader reports it, or if a follower does while the leader is not scraped.
+        # A voter with a nearly full disk cannot be relied on.
         expr: >
           sum by (ensemble) (topod_serving * topod_votes) > 0
           <= floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
@@ -71,6 +72,8 @@ groups:
           unless (max by (ensemble) (topod_available_voters and ignoring (role) topod_role{role="leader"} == 1)
             or max by (ensemble) (topod_available_voters and topod_serving == 1))
           > floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
+          or count by (ensemble) (topod_serving * topod_votes == 1 and on (ensemble, instance) topod_disk_free_bytes < 256 * 2^20)
+          == (ceil(max by (ensemble) (topod_quorum_voters) / 2) - 1 > 0)
         for: 1m
         labels: {severity: page}
         annotations:

@@ -250,6 +250,24 @@ tests:
         eval_time: 280s
         exp_samples: [{labels: '{instance="often"}', value: 1}]
 
+  - name: a full disk leaves a bare quorum of three voters, but not of five
+    interval: 1m
+    input_series:
+      - {series: 'topod_serving{ensemble="three",instance="a"}', values: 1x3}
+      - {series: 'topod_votes{ensemble="three",instance="a"}', values: 1x3}
+      - {series: 'topod_disk_free_bytes{ensemble="three",instance="a"}', values: 0x3}
+      - {series: 'topod_quorum_voters{ensemble="three",instance="a"}', values: 3x3}
+      - {series: 'topod_available_voters{ensemble="three",instance="a"}', values: 3x3}
+      - {series: 'topod_serving{ensemble="five",instance="a"}', values: 1x3}
+      - {series: 'topod_votes{ensemble="five",instance="a"}', values: 1x3}
+      - {series: 'topod_disk_free_bytes{ensemble="five",instance="a"}', values: 0x3}
+      - {series: 'topod_quorum_voters{ensemble="five",instance="a"}', values: 5x3}
+      - {series: 'topod_available_voters{ensemble="five",instance="a"}', values: 5x3}
+    promql_expr_test:
+      - expr: count by (ensemble) (ALERTS{alertname="TopodQuorumAtRisk",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{ensemble="three"}', value: 1}]
+
   - name: clients that are refused or keep losing sessions, but not those of one failed machine
     interval: 20s
     input_series:

@@ -349,11 +349,14 @@ class WithoutVitess(PageCase, ToolCase):
         page = self.page(self.site())
         page.await_text('No locks are held')
         with self.client() as client:
+            make_path(client, '/services')
+            client.create('/services/web-', flags=Flags.EPHEMERAL_SEQUENTIAL)
             make_path(client, '/billing/nightly')
             client.create('/billing/nightly/0a1b__lock__', flags=Flags.EPHEMERAL_SEQUENTIAL)
             session = f'{client.session_id:#x}'
             page.await_text(f'/billing/nightly was locked by session {session}')
             page.await_that('document.querySelector(".held").innerText.includes("/billing")')
+            self.assertNotIn('/services', page.ask('document.querySelector(".below").innerText'))
 
             def busiest():
                 client.get_children('/billing/nightly')

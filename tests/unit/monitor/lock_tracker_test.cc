@@ -104,6 +104,8 @@ TEST_F(LockTrackerTest, OnlyARealLockHasALongWaitOrHold) {
       {"/locks/user1", "_c_0a1b-lock-", true},
       {"/app/locks/orders/7", "0a1b__lock__", true},
       {"/app/jobLock", "_c_0a1b-lock-", true},
+      {"/locks/leaderboard", "0a1b__lock__", true},
+      {"/LOCKS/selection", "0a1b__lock__", true},
       {"/mutex/a", "0a1b__lock__", true},
       {"/app/leader-lock", "_c_0a1b-lock-", false},
       {"/locks/numbers", "block-", false},
@@ -136,6 +138,8 @@ TEST_F(LockTrackerTest, AQueueThatIsOftenReleasedQuicklyIsALockUnderAnyName) {
     const std::string waiter = contend("0a1b__lock__", "/billing/nightly");
     now_us_ += LockTracker::kShortHoldUs;
     const bool waits = !longest(1, kSecond).empty();
+    EXPECT_EQ(watch_.longest_waits(driver_.state.tree, 1, 0, now_us_, true).at(0).is_lock, waits);
+    leave(contend("0a1b__lock__", "/billing/nightly"));  // A standby polls.
     leave(waiter);
     leave(holder);
     return waits;

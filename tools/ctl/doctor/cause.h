@@ -94,6 +94,7 @@ enum class Cause : uint8_t {
   kClientWatches,
   kClientRequests,
   kClientRequestsBytes,
+  kClientRequestsFailing,
   kClientRequestsBorne,
   kClientZnodesOnce,
   kClientSessionsOnce,

@@ -355,8 +355,9 @@ constexpr CauseRow kRows[] = {
      "port in the firewalls between the clients and the server"},
     {kServerUnaskedLinked, same_id(kServerUnasked), kWarning,
      "status unknown, the server could not be queried: {why}",
-     "other members are connected to it. Unless it hangs, run topoctl from a machine that can "
-     "reach it, or correct its address with `topoctl member move`"},
+     "other members are connected to it, so run `topoctl doctor` on its machine: it may hang, or "
+     "lack file descriptors. If it is healthy there, check the network from here, or correct its "
+     "address with `topoctl member move`"},
     {kServerUnaskedMntr, same_id(kServerUnasked), kWarning,
      "health unknown, the server does not answer mntr", "add mntr to 4lw.commands.whitelist"},
     {kServerUnaskedFailed, same_id(kServerUnasked), kWarning,
@@ -454,6 +455,10 @@ constexpr CauseRow kRows[] = {
      "to {path}",
      "look for a write loop in that client. To see its writes: topoctl history -r {$path}",
      CauseSet(kRequestsSlow, kHistoryShort)},
+    {kClientRequestsFailing, same_id(kClientRequests), kWarning,
+     "the client keeps sending {perSecond} requests a second, mostly {mostly}, and most of them "
+     "fail; the busiest path is {path}",
+     "look for a retry loop without a pause in that client", CauseSet(kRequestsSlow)},
     {kClientRequestsBorne, same_id(kClientRequests), kNote,
      "the client sent {perSecond} requests a second, mostly {mostly}: {percent} % of all requests "
      "on a server that had spare capacity"},

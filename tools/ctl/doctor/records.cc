@@ -118,6 +118,7 @@ Minute minute_of(Json line) {
   minute.data_bytes = count_in(line, "dataBytes");
   minute.no_leader_ms = count_in(line, "noLeaderMs");
   minute.requests = count_in(line, "requests");
+  minute.errors = count_in(line, "errors");
   minute.reads = durations_in(line, "read");
   minute.writes = durations_in(line, "write");
   minute.flushes = durations_in(line, "flush");

@@ -91,6 +91,7 @@ struct Minute {
   // Over it.
   int64_t no_leader_ms = 0;
   int64_t requests = 0;
+  int64_t errors = 0;
   Durations reads;
   Durations writes;
   Durations flushes;

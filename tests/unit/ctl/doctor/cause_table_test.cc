@@ -13,6 +13,7 @@
 #include "tools/ctl/cli/target.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/thresholds.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {
 namespace {
@@ -163,6 +164,7 @@ TEST(CauseTable, TheAlertsHaveTheThresholdsOfDoctor) {
   expect("TopodDiskLow", "size_bytes < {} ", share(kLowDiskPercent));
   expect("TopodDiskLow", "free_bytes < {} * 2^30", kPlentyOfDiskBytes >> 30);
   expect("TopodDiskLow", "free_bytes < {} * 2^30", kLowDiskBytes >> 30);
+  expect("TopodQuorumAtRisk", "free_bytes < {} * 2^20", kFreeProblemBytes >> 20);
   expect("TopodInodesLow", "inodes < {} ", +kLowInodes);
   expect("TopodMemoryHigh", ") > {} ", share(kHighMemoryPercent));
   expect("TopodFilesRunOut", " > {} ", share(kHighOpenFilesPercent));

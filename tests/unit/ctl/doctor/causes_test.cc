@@ -167,6 +167,32 @@ TEST(Causes, AClientThatKeepsWritingMegabytesIsNamedWithItsPath) {
   EXPECT_THAT(found[0].what, testing::EndsWith("/config"));
 }
 
+TEST(Causes, ARetryLoopIsNamedIfMostOfItsWritesFail) {
+  const auto with = [](int64_t errors) {
+    return troubles(as_of_now(judged(3, [&](int64_t) {
+      return Json{{"requests", 22'000},
+                  {"errors", errors},
+                  {"clients", {{{"who", "a"}, {"mostly", "create"}, {"requests", 20'000}}}}};
+    })));
+  };
+  EXPECT_THAT(with(20'000), ElementsAre("client.requests"));
+  EXPECT_THAT(with(2'000), testing::Not(testing::Contains("client.requests")));
+}
+
+TEST(Causes, AServerThatKeepsStallingIsAWarningUntilItStops) {
+  const auto with = [](int64_t last_ago_ms) {
+    std::string events;
+    for (const int64_t ago_ms : {40'000, 20'000, 0}) {
+      const int64_t at_ms = kJudgedMs - last_ago_ms - ago_ms;
+      events +=
+          Json({{"t", at_ms}, {"event", "paused"}, {"ms", 4'000}, {"text", "a"}}).dump() + "\n";
+    }
+    return troubles(as_of_now(judged(5, [](int64_t) { return Json::object(); }, events)));
+  };
+  EXPECT_THAT(with(19'000), ElementsAre("server.paused"));
+  EXPECT_THAT(with(41'000), IsEmpty());
+}
+
 TEST(Causes, ALargeReplyIsAWarningForTenMinutes) {
   const auto with = [](int64_t when) {
     return troubles(as_of_now(judged(14, [&](int64_t ago) {

@@ -29,6 +29,7 @@ constexpr double kRequestsPerSecond = 1'000;
 constexpr int64_t kBusyPercent = 70;
 // Every member logs these bytes, and keeps them in its history. An import is usually shorter.
 constexpr double kWrittenBytesPerSecond = 1 << 20;
+constexpr double kFailedWritesPerSecond = 100;
 constexpr int64_t kLongWritingMs = 90'000;
 
 // The use of all servers by one client or by all clients. No file can overflow a double.
@@ -304,12 +305,21 @@ class ClientLoad {
     }
   }
 
+  // The record counts only the errors of all clients together, so this one must make most requests.
+  static bool keeps_failing(const Minute& minute, const ClientUse& client) {
+    const int64_t own_errors = minute.errors - (minute.requests - client.requests);
+    return static_cast<double>(own_errors) > kFailedWritesPerSecond * minute.seconds() &&
+           2 * own_errors > client.requests;
+  }
+
   void check_writers(const Record& record) {
     const auto heavy_writer = [](const Minute& minute) {
       const auto found = std::ranges::find_if(minute.clients, [&](const ClientUse& one) {
         const bool writes = one.mostly == "setData" || one.mostly == "multi" ||
                             one.mostly.starts_with("create") || one.mostly == "Put";
-        return writes && static_cast<double>(one.bytes) > kWrittenBytesPerSecond * minute.seconds();
+        return writes &&
+               (static_cast<double>(one.bytes) > kWrittenBytesPerSecond * minute.seconds() ||
+                keeps_failing(minute, one));
       });
       return found == minute.clients.end() ? nullptr : &*found;
     };
@@ -319,11 +329,15 @@ class ClientLoad {
       since_ms =
           writer == nullptr ? std::nullopt : std::optional(since_ms.value_or(minute.from_ms));
       if (!since_ms || minute.to_ms - *since_ms < kLongWritingMs) continue;
-      const auto path = std::ranges::max_element(minute.paths, {}, &PathUse::bytes);
+      const bool fails = keeps_failing(minute, *writer);
+      const auto path =
+          std::ranges::max_element(minute.paths, {}, fails ? &PathUse::requests : &PathUse::bytes);
       const Minute* look = record.look_after(minute);
       add_client(
-          Cause::kClientRequestsBytes, writer->who, *since_ms, minute.to_ms,
+          fails ? Cause::kClientRequestsFailing : Cause::kClientRequestsBytes, writer->who,
+          *since_ms, minute.to_ms,
           {{"writtenBytes", std::llround(static_cast<double>(writer->bytes) / minute.seconds())},
+           {"perSecond", std::llround(static_cast<double>(writer->requests) / minute.seconds())},
            {"mostly", writer->mostly},
            {"path", path == minute.paths.end() ? "/" : path->path}})
           .is_over = look == nullptr || heavy_writer(*look) == nullptr;

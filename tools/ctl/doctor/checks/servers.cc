@@ -167,12 +167,22 @@ void check_starvation(Examination& exam, const Record& record, const Minute& min
       look == nullptr || 100 * look->stalled_ms < kStarvedPercent * (look->to_ms - look->from_ms);
 }
 
+// Returns whether the last three pauses were within two minutes, and two more would not be overdue.
+bool is_due_again(const std::vector<int64_t>& pauses_ms, int64_t now_ms) {
+  if (pauses_ms.size() < 3) return false;
+  const int64_t span_ms = pauses_ms.back() - pauses_ms[pauses_ms.size() - 3];
+  return span_ms < 2 * kMinuteMs && now_ms - pauses_ms.back() < span_ms;
+}
+
 void check_stalls(Examination& exam, const Record& record) {
+  std::vector<int64_t> pauses_ms;
   for (const Event& event : record.events) {
     const int64_t ms = event.number("ms");
     if (event.name == "paused") {
+      pauses_ms.push_back(event.at_ms);
       exam.add_past(Cause::kServerPaused, record, event.at_ms - ms, event.at_ms,
-                    {{"pausedMs", ms}, {"times", 1}});
+                    {{"pausedMs", ms}, {"times", 1}})
+          .is_over = !is_due_again(pauses_ms, exam.end_ms);
     } else if (event.name == "loop.busy" && event.number("cpuMs") >= kBusyLoopCpuMs) {
       const std::string request = event.word("request");
       exam.add_past(
