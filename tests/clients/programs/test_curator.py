@@ -22,7 +22,7 @@ class Tests:
         first.ask('startRecipes')
         first.await_result('mutex latch', 'holdings')
         second.ask('startRecipes')
-        for queue in ('/mutex', '/latch'):
+        for queue in ('/selector', '/latch'):
             second.await_result(2, 'countChildren', queue)
         return first, second
 

@@ -83,9 +83,9 @@ class RoundTrip(TakeoverCase):
             self.assertNotIn('diverged', (machine.topod / 'topod.log').read_text())
             self.assertEqual(list(machine.topod.glob('data/damaged-*')), [])
         old_files = [machine.zookeepers_files() for machine in machines]
-        await_that(lambda: {'/latch', '/mutex'} == {
+        await_that(lambda: {'/latch', '/selector'} == {
             path for path, ((_, stat), _) in all_znodes(machines[0], BUSY).items()
-            if path in ('/latch', '/mutex') and stat.num_children == 2}, 'both Curators queue')
+            if path in ('/latch', '/selector') and stat.num_children == 2}, 'both Curators queue')
         before = all_znodes(machines[0], BUSY)
 
         self.go_back(machines)

@@ -46,7 +46,8 @@ final class CuratorDriver extends Driver {
         });
         client.start();
         client.blockUntilConnected();
-        mutex = new InterProcessMutex(client, "/mutex");
+        // The mutex is held for as long as a LeaderSelector would hold it.
+        mutex = new InterProcessMutex(client, "/selector");
         latch = new LeaderLatch(client, "/latch");
         cache = CuratorCache.build(client, "/cached");
     }

@@ -39,8 +39,8 @@ TEST(Changes, AreDifferencesBetweenTwoMoments) {
   changes.take("all", {{"primary", moved}, {"server", silent}}, 3);
   EXPECT_THAT(
       told(changes),
-      ElementsAre("3 orders is no longer locked for Reshard by me@here",
-                  "3 server 1 of zone1 became unavailable",
+      ElementsAre("3 server 1 of zone1 became unavailable",
+                  "3 orders is no longer locked for Reshard by me@here",
                   "2 customer/-80 has the primary zone2-200; the previous one was zone1-100",
                   "2 orders was locked for Reshard by me@here"));
 }
