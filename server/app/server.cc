@@ -499,9 +499,7 @@ void Server::watch_config() {
 }
 
 void Server::set_restart_error(const std::string& error) {
-  // A lack of file descriptors says nothing about the files, and ends with the process.
-  const bool lacks_descriptors = error.contains(std::generic_category().message(EMFILE));
-  if (restart_error_ == error || lacks_descriptors) return;
+  if (restart_error_ == error) return;
   restart_error_ = error;
   administration_->set_restart_error(restart_error_);
   if (error.empty()) {

@@ -348,7 +348,10 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
 
       - alert: TopodRestartWouldFail
-        expr: topod_restart_would_fail == 1 or max without (port) (topod_tls_files_unusable) == 1
+        # A server without free file descriptors cannot check its files.
+        expr: >
+          (topod_restart_would_fail == 1 or max without (port) (topod_tls_files_unusable) == 1)
+          unless on (job, instance) process_open_fds / process_max_fds > 0.8
         for: 1m
         labels: {severity: ticket}
         annotations:

@@ -52,11 +52,9 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
   }
   const ExitCode code = answer ? ExitCode::kUnreachable : answer.error().code;
   asked.is_withheld = code == ExitCode::kForbidden;
-  if (code != ExitCode::kUnreachable) {
-    asked.untold = answer.error().what;
-  } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
+  if (code == ExitCode::kUnreachable && asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
     asked.untold = "timed out";
-  } else if (!answer && member.has(status::ETCD_LISTINGS)) {
+  } else if (!answer && (code != ExitCode::kUnreachable || member.has(status::ETCD_LISTINGS))) {
     // An earlier version may not know the command, and then closes the connection.
     asked.untold = answer.error().what;
   }

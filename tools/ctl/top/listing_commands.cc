@@ -56,7 +56,8 @@ Result<int> run_sessions(const Target& target, const SessionsOptions& options) {
   table.right(3).right(4).right(5);
   for (const Json& one : json) {
     const auto text = [&](const char* field) {
-      return one[field] == "" ? "-" : one[field].get<std::string>();
+      const std::string value = one[field];
+      return value.empty() ? "-" : value;
     };
     const bool is_lease = one["kind"] == "lease";
     table.add({text("session"), text("client"), text("server"),

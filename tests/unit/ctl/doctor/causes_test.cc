@@ -193,6 +193,19 @@ TEST(Causes, AServerThatKeepsStallingIsAWarningUntilItStops) {
   EXPECT_THAT(with(41'000), IsEmpty());
 }
 
+TEST(Causes, AnIsolatedServerKnowsNothingOfLocks) {
+  const auto with = [](const std::string& role) {
+    const Json minute = {{"t", 900'000},
+                         {"s", 60},
+                         {"server", 1},
+                         {"role", role},
+                         {"lockWait", {{"path", "/a/locks"}, {"ms", 50'000}}}};
+    return troubles(diagnose(read_records(minute.dump()), {}, {900'000, 960'000}, false));
+  };
+  EXPECT_THAT(with("follower"), ElementsAre("lock.wait"));
+  EXPECT_THAT(with("looking"), testing::Not(testing::Contains("lock.wait")));
+}
+
 TEST(Causes, ALargeReplyIsAWarningForTenMinutes) {
   const auto with = [](int64_t when) {
     return troubles(as_of_now(judged(14, [&](int64_t ago) {

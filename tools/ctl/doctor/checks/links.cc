@@ -61,8 +61,8 @@ bool is_mutually_silent(const Examination& exam, const MemberReport& report,
   });
 }
 
-Finding& add_link(Examination& exam, Cause cause, std::pair<int64_t, int64_t> ends, Interval time,
-                  Json numbers) {
+Finding& add_link(Examination& exam, Cause cause, std::pair<int64_t, int64_t> ends,
+                  const Interval& time, Json numbers) {
   const auto [a, b] = std::minmax(ends.first, ends.second);
   Finding& finding = exam.add_past(cause, fmt::format("servers {} and {}", a, b), time.from_ms,
                                    time.to_ms, std::move(numbers));

@@ -9,7 +9,8 @@ namespace {
 
 void check_lock_wait(Examination& exam, const Record& record, const Minute& minute) {
   const LockWait& wait = minute.lock_wait;
-  if (wait.ms < kLongLockWaitMs) return;
+  // A server without a leader does not see a lock being released.
+  if (wait.ms < kLongLockWaitMs || minute.role == "looking") return;
   // The candidates of an election wait by design.
   const bool is_lock = wait.is_lock || wait.path.ends_with("/locks");
   std::string whose;
