@@ -165,6 +165,10 @@ class OneMember(ProxyCase):
         self.used().resume()
         await_log(self.proxy, 'the member serves again')
 
+    def test_the_log_blames_a_client_that_has_paused_and_not_the_members(self):
+        paused = self.connect(timeout_ms=1)
+        await_log(self.proxy, f'session={paused.session_id:#x} why="nothing has arrived from the')
+
     def test_a_client_that_ends_with_unread_replies_is_forgotten(self):
         self.client.create('/large', bytes(1_000_000))
         greedy = self.connect()

@@ -86,6 +86,7 @@ void Connection::log(system::LogLevel level, std::string_view sentence, const st
 // ---- the client's side -------------------------------------------------------------------------
 
 void Connection::from_client(std::string_view bytes) {
+  heard_ = Clock::now();
   if (session_) {
     take_frames(requests_, bytes, true);
   } else if (is_established_) {
@@ -186,7 +187,11 @@ void Connection::guard_session() {
   if (is_established_ && parts_.cluster.member()) return;
   if (choice_) session_deadline_.confirm(ms_of(choice_->contact));
   if (session_deadline_.is_over(ms_of(Clock::now()), session_->timeout_ms())) {
-    return close("no member has served this session for so long that it may expire");
+    const int64_t silent_ms = ms_of(Clock::now()) - ms_of(heard_);
+    return close(silent_ms >= int64_t{session_->timeout_ms()} * 9 / 10
+                     ? "nothing has arrived from the client for its session timeout; check "
+                       "the client for long pauses"
+                     : "no member has served this session for so long that it may expire");
   }
   guard_.start(kGuardInterval, [this] { guard_session(); });
 }

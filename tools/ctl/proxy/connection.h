@@ -93,6 +93,7 @@ class Connection {
   Timer quiet_;
   int held_failures_ = 0;  // of the session, when `quiet_` was started
   Clock::time_point held_since_;
+  Clock::time_point heard_;  // The client last sent something at this time.
   Clock::time_point dialled_;
   Clock::time_point waiting_since_;
   std::string last_error_;
