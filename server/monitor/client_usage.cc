@@ -84,7 +84,7 @@ void ClientUsage::add(const ClientUsage& later) {
   path_requests += later.path_requests;
   path_bytes += later.path_bytes;
   failures.add(later.failures);
-  lock_wait = later.lock_wait;
+  lock_waits = later.lock_waits;
   if (later.slowest_us.value > slowest_us.value) slowest_us = later.slowest_us;
   if (later.largest_bytes.value > largest_bytes.value) largest_bytes = later.largest_bytes;
 }
@@ -95,13 +95,15 @@ void ClientUsage::write(size_t count, Json& line) const {
     line["largest"] = json_of(largest_bytes, "bytes", largest_bytes.value);
   }
   failures.write(count, line);
-  if (lock_wait) {
-    line["lockWait"] = {{"path", lock_wait->path},
-                        {"ms", whole_ms(lock_wait->wait_us)},
-                        {"waiters", lock_wait->waiters},
-                        {"holder", system::hex(lock_wait->holder.value())},
-                        {"heldMs", whole_ms(lock_wait->hold_us)},
-                        {"isLock", lock_wait->is_lock}};
+  for (const admin::LockWait& wait : lock_waits) {
+    Json& item =
+        line.contains("lockWait") ? line["moreLockWaits"].emplace_back() : line["lockWait"];
+    item = {{"path", wait.path},
+            {"ms", whole_ms(wait.wait_us)},
+            {"waiters", wait.waiters},
+            {"holder", system::hex(wait.holder.value())},
+            {"heldMs", whole_ms(wait.hold_us)},
+            {"isLock", wait.is_lock}};
   }
   std::set<std::string_view> named;
   for (const Sketch& sketch : sketches) {

@@ -43,7 +43,7 @@ struct ClientUsage {
   Peak slowest_us;
   Peak largest_bytes;
   Failures failures;
-  std::optional<admin::LockWait> lock_wait;  // the longest at the end of the period
+  std::vector<admin::LockWait> lock_waits;  // the longest ones at the end of the period
 
   [[nodiscard]] uint64_t total(Measure measure) const { return sketches[measure].total(); }
   // It goes on with a later time.

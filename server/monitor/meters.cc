@@ -20,6 +20,7 @@ using replica::Connection;
 // At least; so a look at few connections happens all at its end.
 constexpr size_t kVisitsPerLook = 10'000;
 constexpr size_t kFailurePathBytesMax = 256;
+constexpr size_t kRecordedLockWaitsMax = 5;
 constexpr int64_t kRecordedLockWaitMinUs = 1'000'000;
 
 Connection* after(const std::map<ConnectionId, Connection*>& connections, ConnectionId id) {
@@ -240,8 +241,11 @@ ClientUsage Meters::end_look(int64_t now_us) {
     client_usage_.path_requests.add(path, requests);
     client_usage_.path_bytes.add(path, bytes);
   });
-  auto waits = longest_lock_waits(1, kRecordedLockWaitMinUs, now_us, /*with_unsure=*/true);
-  if (!waits.empty()) client_usage_.lock_wait = std::move(waits.front());
+  auto& waits = client_usage_.lock_waits;
+  waits = longest_lock_waits(kRecordedLockWaitsMax, kRecordedLockWaitMinUs, now_us,
+                             /*with_unsure=*/true);
+  // The candidates of elections wait for ever, so a queue that may be one is only recorded alone.
+  while (waits.size() > 1 && !waits.back().is_lock) waits.pop_back();
   log_.tick(system::coarse_ms());
   return std::exchange(client_usage_, {});
 }

@@ -139,9 +139,13 @@ Minute minute_of(Json line) {
   for (const Json& one : list_in(line, "failures")) {
     if (field(one, "who").is_string()) minute.failures.push_back(client_failure_of(one));
   }
-  const Json& wait = field(line, "lockWait");
-  minute.lock_wait = {word_in(wait, "path"), count_in(wait, "ms"), count_in(wait, "waiters"),
-                      word_in(wait, "holder"), field(wait, "isLock") == true};
+  const auto add_wait = [&](const Json& wait) {
+    minute.lock_waits.emplace_back(word_in(wait, "path"), count_in(wait, "ms"),
+                                   count_in(wait, "waiters"), word_in(wait, "holder"),
+                                   field(wait, "isLock") == true);
+  };
+  if (const Json& wait = field(line, "lockWait"); wait.is_object()) add_wait(wait);
+  for (const Json& wait : list_in(line, "moreLockWaits")) add_wait(wait);
   minute.busy_percent = count_in(line, "busy");
   for (const Json& client : list_in(line, "clients")) {
     if (field(client, "who").is_string()) minute.clients.push_back(client_of(client));

@@ -61,7 +61,7 @@ struct ClientFailure {
   int64_t first_ms = 0;  // This is the same for the first one, or 0 if they are equal.
 };
 
-// The longest current wait for a lock.
+// The longest current wait for one lock.
 struct LockWait {
   std::string path;
   int64_t ms = 0;
@@ -87,7 +87,7 @@ struct Minute {
   int64_t watches = 0;
   int64_t znodes = 0;
   int64_t data_bytes = 0;
-  LockWait lock_wait;
+  std::vector<LockWait> lock_waits;
   // Over it.
   int64_t no_leader_ms = 0;
   int64_t requests = 0;

@@ -223,7 +223,7 @@ constexpr CauseRow kRows[] = {
     {kCellsUnnamedAll, same_id(kCellsUnnamed), kNote,
      "no member has a cell.N setting, so doctor cannot check whether the ensemble survives the "
      "loss of a cell",
-     "{remedy}"},
+     "if the members are in different zones or data centers, {remedy}"},
     {kCellsUnnamed, own_id("cells.unnamed", "a cell that holds too many voters may go unnoticed"),
      kWarning, "no cell.N for server {homeless}", "{remedy}"},
     {kVersionsDiffer, own_id("versions.differ", "features of the newer version may be unavailable"),
@@ -304,7 +304,7 @@ constexpr CauseRow kRows[] = {
      "{remedy}"},
     {kGoodBeginning, own_id("good.beginning"), kGood,
      "the ensemble starts empty only if a majority of its voters lose their disks",
-     "to rule that out too, set beginsEmpty=false on servers {without}"},
+     "to rule that out too, set beginsEmpty=false on {without}"},
     {kGoodHistory, own_id("good.history"), kGood,
      "`topoctl history` reaches back {windowMs} on {member}"},
     {kGoodVersions, own_id("good.versions"), kGood, "all run {version}"},

@@ -419,6 +419,16 @@ TEST(Causes, ALongWaitIsAWarningOnlyWhereItCannotBeAnElection) {
   EXPECT_EQ(with("/leader", 90'000).front().id(), "lock.wait");
 }
 
+TEST(Causes, EachStuckLockIsNamed) {
+  const auto wait = [](const char* path) {
+    return Json{{"path", path}, {"ms", 90'000}, {"holder", "0x1"}, {"isLock", true}};
+  };
+  const auto found = as_of_now(judged(3, [&](int64_t) {
+    return Json{{"lockWait", wait("/a")}, {"moreLockWaits", {wait("/b"), wait("/c")}}};
+  }));
+  EXPECT_THAT(troubles(found), ElementsAre("lock.wait", "lock.wait", "lock.wait"));
+}
+
 TEST(Causes, ASecretDiffersOnlyIfItWasReplacedOutsideARotationAndNotEverywhere) {
   const auto with = [](const std::vector<std::vector<bool>>& accepts_next) {
     std::string text;

@@ -7,8 +7,8 @@ namespace topod::ctl::doctor {
 
 namespace {
 
-void check_lock_wait(Examination& exam, const Record& record, const Minute& minute) {
-  const LockWait& wait = minute.lock_wait;
+void check_lock_wait(Examination& exam, const Record& record, const Minute& minute,
+                     const LockWait& wait) {
   // A server without a leader does not see a lock being released.
   if (wait.ms < kLongLockWaitMs || minute.role == "looking") return;
   // The candidates of an election wait by design.
@@ -27,15 +27,18 @@ void check_lock_wait(Examination& exam, const Record& record, const Minute& minu
                                     {"whose", whose},
                                     {"path", wait.path}});
   const Minute* look = record.look_after(minute);
-  finding.is_over =
-      look == nullptr || look->lock_wait.path != wait.path || look->lock_wait.ms < wait.ms;
+  finding.is_over = look == nullptr || std::ranges::none_of(look->lock_waits, [&](const auto& now) {
+                      return now.path == wait.path && now.ms >= wait.ms;
+                    });
 }
 
 }  // namespace
 
 void check_locks(Examination& exam) {
   for (const Record& record : exam.records) {
-    for (const Minute& minute : record.minutes) check_lock_wait(exam, record, minute);
+    for (const Minute& minute : record.minutes) {
+      for (const LockWait& wait : minute.lock_waits) check_lock_wait(exam, record, minute, wait);
+    }
   }
 }
 

@@ -79,7 +79,8 @@ void check_membership(Examination& exam) {
   }
   if (without_setting.empty() || exam.is_alone()) return;
   exam.add(Cause::kGoodBeginning, kEnsemble,
-           {{"without", fmt::to_string(fmt::join(without_setting, ", "))}});
+           {{"without", fmt::format("server{} {}", without_setting.size() == 1 ? "" : "s",
+                                    fmt::join(without_setting, ", "))}});
 }
 
 void check_versions(Examination& exam) {
