@@ -244,8 +244,8 @@ ClientUsage Meters::end_look(int64_t now_us) {
   auto& waits = client_usage_.lock_waits;
   waits = longest_lock_waits(kRecordedLockWaitsMax, kRecordedLockWaitMinUs, now_us,
                              /*with_unsure=*/true);
-  // The candidates of elections wait for ever, so a queue that may be one is only recorded alone.
-  while (waits.size() > 1 && !waits.back().is_lock) waits.pop_back();
+  // The candidates of elections wait for ever, so only one queue that may be an election is kept.
+  while (waits.size() > 1 && !waits[waits.size() - 2].is_lock) waits.pop_back();
   log_.tick(system::coarse_ms());
   return std::exchange(client_usage_, {});
 }

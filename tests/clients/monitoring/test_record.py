@@ -108,19 +108,19 @@ class Record(unittest.TestCase):
             self.assertEqual((wait['path'], wait['waiters'], int(wait['holder'], 16)),
                              (lock, 1, client.session_id))
 
-    def test_several_locks_are_recorded_but_no_queue_that_may_be_an_election(self):
+    def test_several_locks_are_recorded_but_only_one_queue_that_may_be_an_election(self):
         def recorded():
             line = past(server)[-1]
             waits = [line.get('lockWait', {}), *line.get('moreLockWaits', [])]
             return [wait.get('path') for wait in waits]
 
         with Topod() as server, WireClient(server) as client:
-            for queue in '/scheduler', '/locks', '/mutex':
+            for queue in '/scheduler', '/master', '/locks', '/mutex':
                 client.create(queue)
                 for _ in range(2):
                     client.create(f'{queue}/lock-', flags=Flags.EPHEMERAL_SEQUENTIAL)
             await_that(lambda: '/mutex' in recorded(), 'the last wait is recorded')
-            self.assertEqual(recorded(), ['/locks', '/mutex'])
+            self.assertEqual(recorded(), ['/locks', '/mutex', '/scheduler'])
 
     def test_a_whitelist_without_the_word_closes_both_ways(self):
         port = free_port()
