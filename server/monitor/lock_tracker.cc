@@ -157,6 +157,7 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
         is_of_lock_recipe(tree.name(slot)) && !has_word(path, {"election", "leader"});
     const auto holds = short_holds_.find(queue.path_hash);
     const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
+    // `has_word` removes the final s of "mutexes".
     queue.is_real_lock =
         queue.is_vitess_lock ||
         (queue.may_be_lock && (was_lock || has_word(path, {"lock", "mutex", "mutexe"})));

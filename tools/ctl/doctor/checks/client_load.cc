@@ -305,7 +305,8 @@ class ClientLoad {
     }
   }
 
-  // The record counts only the errors of all clients together, so this one must make most requests.
+  // The record has only the total of errors, so every request of another client is assumed to have
+  // failed. The remaining errors are certainly those of `client`.
   static bool keeps_failing(const Minute& minute, const ClientUse& client) {
     const int64_t own_errors = minute.errors - (minute.requests - client.requests);
     return static_cast<double>(own_errors) > kFailedWritesPerSecond * minute.seconds() &&
