@@ -38,6 +38,20 @@ namespace topod::ctl {
 [[nodiscard]] inline std::string count_text(size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
+// Returns "server 2" or "servers 2, 3". The ids are numbers or of the type ServerId.
+template <class Ids>
+[[nodiscard]] std::string servers_text(const Ids& ids) {
+  std::string list;
+  for (const auto id : ids) {
+    list += list.empty() ? " " : ", ";
+    if constexpr (requires { id.value(); }) {
+      list += std::to_string(id.value());
+    } else {
+      list += std::to_string(id);
+    }
+  }
+  return (ids.size() == 1 ? "server" : "servers") + list;
+}
 // "0x1f".
 [[nodiscard]] std::string hex_number(int64_t value);
 // Returns "@zone1", which follows a zxid of that ensemble, because ensembles use the same numbers.

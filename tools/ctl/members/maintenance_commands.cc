@@ -88,9 +88,7 @@ Result<int> run_can_stop(const Target& target, const CanStopOptions& options) {
     if (!error.empty()) target.console().warn(name_of(report) + " would not start again: " + error);
   }
   const std::string why = why_not(reports);
-  const std::string name =
-      ids.empty() ? "the local server"
-                  : fmt::format("server{} {}", ids.size() > 1 ? "s" : "", fmt::join(ids, ", "));
+  const std::string name = ids.empty() ? "the local server" : servers_text(ids);
   Json json = {{"servers", ids}, {"canStop", why.empty()}};
   if (!why.empty()) json["why"] = why;
   if (why.empty()) {

@@ -76,10 +76,6 @@ std::vector<MemberReport> member_reports(const Target& target, const RunningServ
   return ask_members({{server.socket(), ""}}, {target.timeout_ms(), server.znodes().tls()});
 }
 
-std::string servers_text(const std::vector<uint32_t>& ids) {
-  return fmt::format("server{} {}", ids.size() == 1 ? "" : "s", fmt::join(ids, ", "));
-}
-
 // Once every member has the secret, the remaining steps need no operator.
 bool needs_no_operator(const Rekeying::Progress& progress) { return progress.step != 1; }
 

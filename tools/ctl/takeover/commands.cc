@@ -166,7 +166,7 @@ Result<int> return_to_zookeeper(const Target& target, const TakeoverOptions& opt
                    ? "ZooKeeper serves."
                    : fmt::format("ZooKeeper runs, and serves once a quorum has returned. "
                                  "Run the same command on {}.",
-                                 takeover::servers_text(returned.awaited)));
+                                 servers_text(returned.awaited)));
   if (!returned.kept.empty())
     target.console().note("topod's data are kept in " + returned.kept + ".");
   Json json = {{"serves", returned.serves}};

@@ -74,13 +74,6 @@ std::vector<ServerId> moved_servers(const Members& now, const Members& before) {
   return ids;
 }
 
-std::string servers_text(const std::vector<ServerId>& ids) {
-  std::string text = ids.size() == 1 ? "server" : "servers";
-  for (const ServerId id : ids)
-    text += fmt::format("{} {}", id == ids.front() ? "" : ",", id.value());
-  return text;
-}
-
 OtherVoters::OtherVoters(const config::Config& settings) : settings_(settings) {
   std::map<ServerId, std::future<Product>> probes;
   for (const state::ConfiguredMember& member : settings.members) {

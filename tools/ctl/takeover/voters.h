@@ -24,8 +24,6 @@ using Members = std::vector<state::ConfiguredMember>;
 [[nodiscard]] bool is_observer(const config::Config& settings);
 // Returns the servers whose peer address differs between the lists. A wildcard matches every host.
 [[nodiscard]] std::vector<ServerId> moved_servers(const Members& now, const Members& before);
-// Returns "server 2" or "servers 2, 3".
-[[nodiscard]] std::string servers_text(const std::vector<ServerId>& ids);
 
 enum class Product : uint8_t { kNone, kTopod, kZookeeper, kZookeeperLeader };
 

@@ -7,6 +7,7 @@
 
 #include "proto/base/address.h"
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/checks/examination.h"
 
 namespace topod::ctl::doctor {
@@ -78,9 +79,7 @@ void check_membership(Examination& exam) {
     }
   }
   if (without_setting.empty() || exam.is_alone()) return;
-  exam.add(Cause::kGoodBeginning, kEnsemble,
-           {{"without", fmt::format("server{} {}", without_setting.size() == 1 ? "" : "s",
-                                    fmt::join(without_setting, ", "))}});
+  exam.add(Cause::kGoodBeginning, kEnsemble, {{"without", servers_text(without_setting)}});
 }
 
 void check_versions(Examination& exam) {
