@@ -88,8 +88,8 @@ std::vector<MntrMetric> mntr_lines(std::string_view version, const Stats& stats,
 }
 
 // Of a listing this returns the first piece, and sets `rest`.
-std::string text_of(Word word, const Stats& stats, const AdminSource& source, const Reader& reader,
-                    MoreText& rest) {
+std::string text_of(Word word, std::string_view argument, const Stats& stats,
+                    const AdminSource& source, const Reader& reader, MoreText& rest) {
   const std::string_view version = config::protocol_version();
   const auto start = [&rest](LongText listing) {
     std::string text;
@@ -99,7 +99,10 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, co
   switch (word) {
     case Word::kConf:
       return conf_text(source.settings(), source.directory_sizes(), identity_text(stats));
-    case Word::kCons: return start(cons_text(source));
+    case Word::kCons:
+      // The whitelist can open cons to everyone, but not the names of the clients.
+      return start(
+          cons_text(source, trimmed(argument) == "logins" && reader.scope == Reader::Scope::kAll));
     case Word::kCrst: return "Connection stats reset.\n";
     case Word::kDirs: return dirs_text(source.directory_sizes());
     case Word::kDump: return start(dump_text(source));
@@ -225,7 +228,7 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
   const Stats stats = source.stats();
   if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
   Answer result{{}, request_of(word)};
-  result.text = text_of(word, stats, source, reader, result.rest);
+  result.text = text_of(word, argument, stats, source, reader, result.rest);
   return result;
 }
 

@@ -15,7 +15,7 @@ namespace topod::admin {
 
 // ---- server_text.cc, session_text.cc --------------------------------------------------------
 [[nodiscard]] LongText stat_text(std::string_view version, const AdminSource& source);
-[[nodiscard]] LongText cons_text(const AdminSource& source);
+[[nodiscard]] LongText cons_text(const AdminSource& source, bool with_logins);
 [[nodiscard]] LongText dump_text(const AdminSource& source);
 [[nodiscard]] LongText wchc_text(const AdminSource& source);
 [[nodiscard]] LongText wchp_text(const AdminSource& source);

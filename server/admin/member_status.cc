@@ -206,8 +206,7 @@ void put_metrics(const Stats& stats, const AdminSource& source, const Reader& re
   out.set_uptime(stats.uptime_ms);
   out.set_wall_clock(stats.now.wall_ms);
   out.set_open_file_descriptor_count(as_signed(machine.open_files));
-  out.set_max_file_descriptor_count(
-      as_signed(machine.open_files_max != 0 ? machine.open_files_max : stats.open_files_max));
+  out.set_max_file_descriptor_count(as_signed(stats.open_files_max));
   put_client_metrics(stats, out);
   if (reader.scope == Reader::Scope::kAll) put_prefixes(source, out);
   put_consensus_metrics(stats, out);
@@ -327,7 +326,7 @@ status::MemberStatus member_status(const AdminSource& source, const Whitelist& w
   status::MemberStatus status;
   for (const status::Capability capability :
        {status::FLIGHT_RECORDER, status::ETCD_API, status::ETCD_LISTINGS, status::GUESTS,
-        status::BACKUP_TIMES, status::BEGINS_EMPTY, status::CLIENT_ADDRESSES}) {
+        status::BACKUP_TIMES, status::BEGINS_EMPTY, status::CLIENT_ADDRESSES, status::LOGINS}) {
     status.add_capabilities(capability);
   }
   put_state(stats, status);

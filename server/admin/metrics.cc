@@ -247,6 +247,8 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   families.counter("topod_loop_stalled_seconds_total",
                    "Time in which the event loop was due, but its thread did not run.",
                    static_cast<double>(view.stalled_ms) * 1e-3);
+  families.counter("topod_loop_pauses_total",
+                   "Stalls of the event loop that lasted a second or more.", number(view.pauses));
   add_errors(view, families);
   add_refusals(view, families);
   add_clients(stats, families);

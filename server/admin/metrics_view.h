@@ -89,6 +89,7 @@ struct MetricsView {
   std::optional<std::string> backup_times = "";
   bool has_backup_failed = false;
   int64_t stalled_ms = 0;  // The event loop was due, but did not run.
+  uint64_t pauses = 0;     // These stalls lasted a second or more.
   TreeMetrics tree;
   std::vector<LoadMetrics> by_address;
   std::vector<LoadMetrics> by_path;

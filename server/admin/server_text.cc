@@ -264,12 +264,14 @@ LongText stat_text(std::string_view version, const AdminSource& source) {
   co_yield text + status_text(stats);
 }
 
-LongText cons_text(const AdminSource& source) {
+LongText cons_text(const AdminSource& source, bool with_logins) {
   state::Cursor cursor;
   while (const auto connection = source.next_connection(cursor)) {
     std::string line;
     append_brief(line, *connection);
     if (connection->session != SessionId{}) append_session(line, *connection);
+    // The login comes last, because a certificate's subject may contain commas and parentheses.
+    if (with_logins && !connection->login.empty()) line += ",login=" + escaped(connection->login);
     co_yield line + ")\n";
   }
   co_yield "\n";

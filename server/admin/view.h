@@ -40,6 +40,7 @@ struct ConnectionInfo {
   ConnectionId id = {};
   std::optional<int64_t> deadline_ms = {};  // monotonic; clients of etcd's API have none
   bool has_watches = false;                 // that wchc lists
+  std::string login = {};  // These are the authenticated identities, without secrets.
 };
 
 struct SessionInfo {
@@ -110,7 +111,6 @@ struct MachineStats {
   std::optional<system::DiskSize> data_disk;
   std::optional<system::DiskSize> log_disk;
   uint64_t open_files = 0;
-  uint64_t open_files_max = 0;
   bool is_log_missing = false;
   bool are_files_unusable = false;
   bool is_remounted = false;

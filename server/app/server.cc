@@ -277,7 +277,6 @@ void Server::wire_components(recovery::OpenedData data) {
                                      .metrics_port = monitoring_.metrics_port(),
                                      .metrics_https_port = monitoring_.metrics_https_port(),
                                      .log_dir = data.log_dir,
-                                     .open_files_max = open_files_max_,
                                      .started = clock_.now(),
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);

@@ -92,7 +92,6 @@ admin::MachineStats Administration::machine_stats() const {
   return {.data_disk = sample.data_disk,
           .log_disk = sample.log_disk,
           .open_files = sample.open_files,
-          .open_files_max = sample.open_files_max,
           .is_log_missing = sample.is_log_missing,
           .are_files_unusable = !sample.error.empty(),
           .is_remounted = sample.is_remounted,
@@ -129,7 +128,14 @@ std::optional<admin::ConnectionInfo> Administration::next_connection(state::Curs
   info.interest_bits = socket.asks_word || !socket.is_read ? 0 : 1;
   info.queued = socket.unsent_bytes > 0 ? 1 : 0;
   const replica::Connection* connection = replica_.clients().find(*id);
-  if (connection == nullptr) return info;
+  if (connection == nullptr) {
+    const auto& of_etcd = replica_.etcd().by_id();
+    if (const auto found = of_etcd.find(*id); found != of_etcd.end()) {
+      info.login = found->second->login();
+    }
+    return info;
+  }
+  info.login = connection->login();
   info.queued += connection->pending.size();
   info.session = connection->shown_session();
   if (connection->session != info.session) info.owner = connection->session;

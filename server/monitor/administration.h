@@ -35,7 +35,6 @@ class Administration final : public loop::Administrator, public admin::AdminSour
     uint16_t metrics_port = 0;
     uint16_t metrics_https_port = 0;
     std::string log_dir;
-    uint64_t open_files_max = 0;
     Moment started;
     admin::StartStats start;
   };

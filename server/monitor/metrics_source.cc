@@ -53,6 +53,7 @@ admin::MetricsView MetricsSource::view() const {
   view.backup_times = directories.backups;
   view.has_backup_failed = !directories.backup_error.empty();
   view.stalled_ms = recorder.stalled_ms();
+  view.pauses = recorder.pauses();
   view.rejections = loop.rejections();
   const Moment now = view.stats.now;
   view.tree = {.checkpoint_pending_changes = tree.gathered_entries(),

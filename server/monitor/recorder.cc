@@ -67,6 +67,7 @@ void Recorder::tick(Moment now, bool has_leader, int64_t cpu_us, int64_t period_
     stalled_ms_ += late_ms;
   }
   if (passed_ms >= kPauseMs && !was_busy(passed_ms, cpu_ms)) {
+    ++pauses_;
     system::log(Event::kPaused, LogLevel::kInfo, "machine",
                 "the server stood still: the process was paused or its event loop was blocked",
                 {{"ms", passed_ms}});

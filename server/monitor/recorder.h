@@ -52,6 +52,8 @@ class Recorder {
   [[nodiscard]] Failures recent_failures() const;
   // Returns the length of all stalls since the start.
   [[nodiscard]] int64_t stalled_ms() const { return stalled_ms_; }
+  // Returns the number of stalls that lasted a second or more.
+  [[nodiscard]] uint64_t pauses() const { return pauses_; }
 
  private:
   void end_look(bool ends_minute);
@@ -70,6 +72,7 @@ class Recorder {
   std::optional<int64_t> ticked_cpu_us_;
   int64_t look_ends_ms_ = 0;  // monotonic
   int64_t stalled_ms_ = 0;
+  uint64_t pauses_ = 0;
   bool has_stopped_ = false;
 };
 

@@ -115,10 +115,11 @@ admin::Stats Administration::stats() const {
   const replica::Clients& clients = replica_.clients();
   const state::State& state = replica_.state();
   const size_t voters = zab.membership().voters().size();
+  const system::FileSample sample = files();
   return {
       .now = now,
       .uptime_ms = now.monotonic_ms() - facts_.started.monotonic_ms(),
-      .open_files_max = facts_.open_files_max,
+      .open_files_max = sample.open_files_max,
       .is_stopping = is_stopping_,
       .would_fail_to_restart = !restart_error_.empty(),
       .start = facts_.start,
@@ -188,7 +189,7 @@ admin::Stats Administration::stats() const {
       .disk_space = zab.disk_space(),
       .rejected_snapshot_bytes = snapshots_ == nullptr ? 0 : snapshots_->rejected_bytes(),
       .is_fuller_than_others = zab.is_fuller_than_others(),
-      .has_lost_data_directory = !files().missing_file.empty(),
+      .has_lost_data_directory = !sample.missing_file.empty(),
       .flushes = log_.flushes(),
       .log_queued_bytes = log_.queued_bytes(),
       .checkpoint_us = tree_.checkpoint_durations_us(),

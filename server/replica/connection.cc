@@ -20,6 +20,12 @@ void Connection::name_client(std::string& name) const {
   if (name.size() > kClientNameBytesMax) name.resize(kClientNameBytesMax);
 }
 
+std::string Connection::login() const {
+  std::string name;
+  name_client(name);
+  return name.erase(0, address.size() + 1);
+}
+
 int64_t growth_by(const state::Effects& effects) {
   int64_t znodes = 0;
   for (const state::TreeEvent& event : effects.events) {

@@ -185,6 +185,8 @@ struct Connection {
   [[nodiscard]] fairness::Requester requester() const { return {client, id}; }
   // Sets `name` to the client's address and authenticated identities, without secrets.
   void name_client(std::string& name) const;
+  // Returns that name without the address.
+  [[nodiscard]] std::string login() const;
   [[nodiscard]] LastUser user() const { return {client, connected_wall_ms}; }
   // Returns true if the memory of all members, and the client's share of it, admit any write.
   [[nodiscard]] bool has_room(zab::MemorySpace space) const {

@@ -7,11 +7,13 @@ import subprocess
 import termios
 
 from harness import records
+from harness.codes import Flags
 from harness.ensemble import Ensemble
 from harness.server import Topod
-from harness.wire import WireClient
+from harness.wire import WireClient, four_letter
 from joining.machines import MachinesCase
 
+from .test_locks import Terminal
 from .test_top import asking, await_top
 from .tool import DEADLINE, ToolCase, run_tool, topoctl_binary
 
@@ -57,6 +59,36 @@ class Listings(ToolCase):
                 self.assertEqual(len(partial.json), 2)
                 self.assertIn(f'({lost.address}) was skipped', partial.err)
 
+    def test_a_terminal_shows_logins_and_groups_and_a_pipe_does_not(self):
+        with Topod(config=self.config) as server, WireClient(server, timeout_ms=60_000) as client:
+            client.auth('digest', b'billing:secret')
+            for path, name in ('/jobs', 'lock-'), ('/web', 'member_'):
+                client.create(path)
+                client.create(f'{path}/{name}', flags=Flags.EPHEMERAL_SEQUENTIAL)
+            words = '--servers', server.address
+            listed = {one['session']: one['login']
+                      for one in run_tool(*words, 'sessions', '-o', 'json').json}
+            self.assertEqual(listed, {hex(client.session_id & (2 ** 64 - 1)): 'digest:billing'})
+            self.assertEqual([(one['kind'], one['holders'][0]['login'])
+                              for one in run_tool(*words, 'locks', '/', '-o', 'json').json],
+                             [('queue', 'digest:billing')] * 2)
+            for command, rows in (['sessions'], 1), (['locks', '/'], 2):
+                self.assertNotRegex(run_tool(*words, *command).out, 'billing|group')
+                shown = Terminal('env', 'NO_COLOR=1', topoctl_binary(), *words, *command)
+                self.addCleanup(shown.close)
+                shown.await_text(' digest:billing ', rows)
+            self.assertRegex(shown.text, r'queue +/jobs +holds.*\ngroup +/web +member')
+            self.assertNotIn('billing', four_letter(server, 'cons'))
+
+    def test_an_open_cons_does_not_tell_logins_to_a_stranger(self):
+        with Topod(config={'4lw.commands.whitelist': 'cons', 'enforce.auth.enabled': 'true',
+                           'enforce.auth.schemes': 'digest'}) as server, \
+                WireClient(server) as client:
+            client.auth('digest', b'billing:secret')
+            listed = four_letter(server, 'cons logins\n')
+            self.assertIn('sid=', listed)
+            self.assertNotIn('billing', listed)
+
     def test_watches_names_the_setting_that_it_needs(self):
         with Topod(config={'4lw.commands.whitelist': 'cons'}) as server:
             self.assertIn('wchc is disabled. Add it to 4lw.commands.whitelist',
@@ -99,5 +131,7 @@ class ListingsAfterInit(MachinesCase):
         for tool in (first.tool, lambda *words: self.as_client(first, files, *words)):
             self.assertIn(expected, [(one['session'], one['server'])
                                      for one in tool('sessions', '-o', 'json').json])
+            self.assertRegex(''.join(one['login'] for one in tool('sessions', '-o', 'json').json),
+                             'x509:.*app')
             watches = tool('watches', '/watched', '-o', 'json').json
             self.assertEqual([(one['session'], one['server']) for one in watches], [expected])

@@ -349,6 +349,7 @@ class WithoutVitess(PageCase, ToolCase):
         page = self.page(self.site())
         page.await_text('No locks are held')
         with self.client() as client:
+            client.auth('digest', b'accountant:secret')
             make_path(client, '/services')
             client.create('/services/web-', flags=Flags.EPHEMERAL_SEQUENTIAL)
             make_path(client, '/billing/nightly')
@@ -369,7 +370,9 @@ class WithoutVitess(PageCase, ToolCase):
                 self.assertNotRegex(page.text().replace('/vitess/global', '').replace('/vitess', ''),
                                     '(?i)vitess|keyspace|shard|global|topology')
             page.await_text('/billing/nightly/0a1b__lock__')
-            self.assertIn(session, page.text())
+            self.assertRegex(page.text(), fr'{session}\s+\S+\s+digest:accountant')
+            self.go(page, 'locks')
+            page.await_text('logged in as digest:accountant')
 
     def test_a_znode_is_created_once_and_inherits_the_acl(self):
         self.tool('put', '/app', '')

@@ -78,7 +78,7 @@ TEST(AdminText, StatListsConnectionsBeforeTheStatistics) {
 std::string cons_of(std::vector<ConnectionInfo> connections) {
   SampleSource source;
   source.connections = std::move(connections);
-  return whole(cons_text(source));
+  return whole(cons_text(source, false));
 }
 
 TEST(AdminText, ConsShowsEverythingAboutASession) {
@@ -268,8 +268,9 @@ TEST(AdminText, WatchesBySummarySessionAndPath) {
 
 TEST(AdminText, NoPieceOfAListingGrowsWithItsTable) {
   const auto stat = [](const AdminSource& source) { return stat_text("V", source); };
+  const auto cons = [](const AdminSource& source) { return cons_text(source, true); };
   const std::vector<LongText (*)(const AdminSource&)> listings = {
-      stat,      cons_text,    dump_text,           wchc_text, wchp_text, connections_json,
+      stat,      cons,         dump_text,           wchc_text, wchp_text, connections_json,
       dump_json, watches_json, watches_by_path_json};
   for (const int64_t count : {1'500, 15'000}) {
     SampleSource source;

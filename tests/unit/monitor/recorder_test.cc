@@ -80,6 +80,9 @@ TEST_F(RecorderTest, ShortStallsAreSummed) {
   EXPECT_EQ(recorder_.stalled_ms(), 3'200);
   EXPECT_EQ(with("open").at(0)["stalls"], 8);
   EXPECT_EQ(with("open").at(0)["stalledMs"], 3'200);
+  EXPECT_EQ(recorder_.pauses(), 0U);
+  pass(3'000, 1'500);
+  EXPECT_EQ(recorder_.pauses(), 2U);
 }
 
 TEST_F(RecorderTest, MinutesEndWithThoseOfTheClockAndTheUnfinishedOneIsTold) {

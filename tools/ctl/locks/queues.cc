@@ -1,6 +1,7 @@
 #include "tools/ctl/locks/queues.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "proto/base/timestamp_name.h"
@@ -45,6 +46,16 @@ Queue queue_at(const std::string& path) {
   return queue;
 }
 
+// Services register with sequential ephemeral znodes too, but under names that no recipe has.
+bool is_group(const Queue& queue) {
+  const std::string name = lower_case(std::string(name_in(queue.holders.front().path)));
+  const auto has = [&](const char* part) { return name.contains(part); };
+  return queue.kind == Queue::Kind::kQueue &&
+         name.find_first_not_of("0123456789abcdef") != std::string::npos &&
+         std::ranges::none_of(std::array{"lock", "latch", "read", "writ", "lease", "n_"}, has) &&
+         !queue.path.contains("lock") && !queue.path.contains("elect");
+}
+
 // etcd's own recipes name a place after its lease, in hexadecimal.
 bool is_named_after_lease(const Znode* znode) {
   return name_in(znode->path) == hex_number(znode->stat.ephemeral_owner).substr(2);
@@ -71,6 +82,7 @@ Json contender_json(const Contender& contender, const Owners& owners, int64_t no
   json["token"] = hex_number(contender.token);
   const Owner owner = owners.of(contender.session);
   json["client"] = owner.client;
+  json["login"] = owner.login;
   json["server"] = owner.server;
   json["state"] = name_of(owners.state_of(contender.session));
   if (const auto& lease = owner.lease) {
@@ -83,7 +95,9 @@ Json contender_json(const Contender& contender, const Owners& owners, int64_t no
 }
 
 // Adds a row for each contender, and returns the queue as JSON.
-Json add_queue(Table& table, const Queue& queue, const Owners& owners, int64_t now_ms) {
+Json add_queue(Table& table, const Queue& queue, const Owners& owners, int64_t now_ms,
+               bool is_for_person) {
+  const bool as_group = is_for_person && queue.kind == Queue::Kind::kGroup;
   Json entry = {{"kind", name_of(queue.kind)}, {"path", queue.named}, {"queue", queue.path}};
   entry["holders"] = Json::array();
   entry["waiters"] = Json::array();
@@ -91,8 +105,10 @@ Json add_queue(Table& table, const Queue& queue, const Owners& owners, int64_t n
     const Owner owner = owners.of(one.session);
     const Cell state(name_of(owners.state_of(one.session)),
                      owners.trouble_of(one.session).empty() ? Colour::kNone : Colour::kWarning);
-    table.add({name_of(queue.kind), queue.named, place, one.who, one.reason,
-               age_text(now_ms - one.since_ms), hex_number(one.session), owner.client, owner.server,
+    table.add({as_group ? "group" : name_of(queue.kind), queue.named,
+               as_group ? Cell("member") : place, one.who, one.reason,
+               age_text(now_ms - one.since_ms), hex_number(one.session),
+               is_for_person ? with_login(owner.client, owner.login) : owner.client, owner.server,
                hex_number(one.token), state, owner.lease ? owner.lease->text() : ""});
     entry[list].push_back(contender_json(one, owners, now_ms));
   };
@@ -113,6 +129,7 @@ const char* name_of(Queue::Kind kind) {
   switch (kind) {
     case Queue::Kind::kLock: return "lock";
     case Queue::Kind::kElection: return "election";
+    case Queue::Kind::kGroup:
     case Queue::Kind::kQueue: return "queue";
   }
   return "unknown";
@@ -144,6 +161,7 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
       const bool holds = client::predecessor(entries, entry.name, entry.is_reader) == nullptr;
       (holds ? queue.holders : queue.waiters).push_back(contender_of(**found));
     }
+    if (is_group(queue)) queue.kind = Queue::Kind::kGroup;
     queues.push_back(std::move(queue));
   }
   return queues;
@@ -180,7 +198,7 @@ void print_queues(Output& out, const std::vector<OwnedQueues>& ensembles, int64_
   std::vector<std::string> notes;
   for (const auto& [cell, queues, owners] : ensembles) {
     for (const Queue& queue : queues) {
-      json.push_back(add_queue(table, queue, owners, now_ms));
+      json.push_back(add_queue(table, queue, owners, now_ms, out.is_for_person()));
       const std::string trouble = owners.trouble_of(queue.holders.front().session);
       if (trouble.empty()) continue;
       notes.push_back(queue.named + ": " + trouble + "; " + how_to_break(queue, cell));

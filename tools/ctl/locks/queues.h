@@ -22,13 +22,15 @@ struct Contender {
 };
 
 struct Queue {
-  enum class Kind { kLock, kElection, kQueue };
+  // The members of a group, such as the instances of a service, do not wait for each other.
+  enum class Kind { kLock, kElection, kQueue, kGroup };
   Kind kind = Kind::kQueue;
   std::string path;                // of the queue itself
   std::string named;               // as users know it: the locked directory, the post
   std::vector<Contender> holders;  // more than one if they share it
   std::vector<Contender> waiters;  // the next one first
 };
+// Scripts know a group as a queue.
 [[nodiscard]] const char* name_of(Queue::Kind kind);
 
 // The znodes that may be contenders must have been read with their data.

@@ -24,16 +24,18 @@ const char* name_of(OwnerState state) {
   return "unknown";
 }
 
-void Owners::read_cons(std::string_view text, const std::string& server) {
-  for (const Connection& one : connections_in(text)) {
-    if (const auto session = parse_number(one.session))
-      by_session[*session] = {one.peer, server, {}};
+void Owners::add(const std::vector<Connection>& connections, std::string_view lcks,
+                 const std::string& server) {
+  std::map<std::string, std::string> etcd_logins;
+  for (const Connection& one : connections) {
+    if (const auto session = parse_number(one.session)) {
+      by_session[*session] = {one.peer, server, {}, one.login};
+    } else {
+      etcd_logins[one.peer] = one.login;
+    }
   }
-}
-
-// "lease=0x1f ttlMs=30000 leftMs=-1 idleMs=2500 abandoned=0 client=10.0.0.1:53164"
-void Owners::read_lcks(std::string_view text, const std::string& server) {
-  for (const std::string& line : split<std::string>(text, '\n')) {
+  // "lease=0x1f ttlMs=30000 leftMs=-1 idleMs=2500 abandoned=0 client=10.0.0.1:53164"
+  for (const std::string& line : split<std::string>(lcks, '\n')) {
     auto fields = fields_in(line, ' ');
     const auto id = parse_number(fields["lease"]);
     if (!id) continue;
@@ -47,6 +49,7 @@ void Owners::read_lcks(std::string_view text, const std::string& server) {
     if (fields["client"].empty()) continue;
     owner.client = fields["client"];
     owner.server = server;
+    owner.login = etcd_logins[owner.client];
   }
 }
 
@@ -85,14 +88,13 @@ Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking
                        std::ranges::none_of(members, &MemberReport::is_unknown);
   for (const MemberReport& member : members) {
     if (!member.answers()) continue;
-    const auto ask = [&](const char* command) {
-      const auto text = ask_listing(member, command, asking);
-      owners.is_complete &= text.has_value();
-      return text.value_or("");
-    };
-    if (with_sessions) owners.read_cons(ask("cons"), member.address);
-    if (member.has(status::ETCD_LISTINGS)) owners.read_lcks(ask("lcks"), member.address);
-    owners.is_complete &= member.has(status::ETCD_LISTINGS);
+    Result<std::vector<Connection>> connections;
+    Result<std::string> lcks;
+    if (with_sessions) connections = ask_connections(member, asking);
+    if (member.has(status::ETCD_LISTINGS)) lcks = ask_listing(member, "lcks", asking);
+    owners.is_complete &= connections && lcks && member.has(status::ETCD_LISTINGS);
+    owners.add(std::move(connections).value_or(std::vector<Connection>()), lcks.value_or(""),
+               member.address);
   }
   return owners;
 }

@@ -31,6 +31,7 @@ struct Owner {
   std::string client;
   std::string server;
   std::optional<Lease> lease;
+  std::string login = {};
 };
 
 enum class OwnerState : uint8_t {
@@ -44,9 +45,9 @@ enum class OwnerState : uint8_t {
 [[nodiscard]] const char* name_of(OwnerState state);
 
 struct Owners {
-  // Adds one server's answer to cons or lcks.
-  void read_cons(std::string_view text, const std::string& server);
-  void read_lcks(std::string_view text, const std::string& server);
+  // Adds one server's connections, and its answer to lcks.
+  void add(const std::vector<Connection>& connections, std::string_view lcks,
+           const std::string& server);
 
   [[nodiscard]] Owner of(int64_t session) const;
   [[nodiscard]] OwnerState state_of(int64_t session) const;

@@ -24,7 +24,10 @@ std::vector<Connection> connections_in(std::string_view cons) {
     const size_t open = line.find("](");
     const size_t bracket = line.rfind('[', open);
     if (open == std::string::npos || bracket == std::string::npos || slash >= bracket) continue;
-    auto fields = fields_in(line.substr(open + 2, line.rfind(')') - open - 2), ',');
+    constexpr std::string_view kLogin = ",login=";
+    const std::string inside = line.substr(open + 2, line.rfind(')') - open - 2);
+    const size_t login = inside.find(kLogin);
+    auto fields = fields_in(inside.substr(0, login), ',');
     const auto count = [&](const char* key) {
       // Sums of such numbers do not overflow, whatever a server says.
       constexpr int64_t kMax = 1'000'000'000'000;
@@ -39,6 +42,7 @@ std::vector<Connection> connections_in(std::string_view cons) {
                    .queued = count("queued"),
                    .established_ms = std::max<int64_t>(parse_number(fields["est"]).value_or(0), 0)};
     one.timeout_ms = count("to");
+    if (login != std::string::npos) one.login = inside.substr(login + kLogin.size());
     one.address = one.peer.substr(0, one.peer.rfind(':'));
     std::erase_if(one.address, [](char c) { return c == '[' || c == ']'; });
     all.push_back(std::move(one));

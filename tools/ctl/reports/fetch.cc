@@ -141,4 +141,9 @@ Result<std::string> ask_listing(const MemberReport& member, std::string_view com
   return std::move(*text);
 }
 
+Result<std::vector<Connection>> ask_connections(const MemberReport& member, const Asking& asking) {
+  const char* command = member.has(status::LOGINS) ? "cons logins\n" : "cons";
+  return ask_listing(member, command, asking).map(connections_in);
+}
+
 }  // namespace topod::ctl

@@ -6,10 +6,12 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/client/address.h"
 #include "tools/client/tls.h"
 #include "tools/ctl/base/result.h"
+#include "tools/ctl/reports/connections.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
@@ -39,5 +41,8 @@ enum class UpTo : uint8_t { kState, kMetrics, kConfig };
 // lacks the credentials, and kFailed if the whitelist lacks the command.
 [[nodiscard]] Result<std::string> ask_listing(const MemberReport& member, std::string_view command,
                                               const Asking& asking);
+// Returns a member's client connections, with their logins if it tells them.
+[[nodiscard]] Result<std::vector<Connection>> ask_connections(const MemberReport& member,
+                                                              const Asking& asking);
 
 }  // namespace topod::ctl

@@ -89,7 +89,7 @@ class Ensemble {
   }
 
   [[nodiscard]] Result<std::vector<Connection>> connections(const MemberReport& report) const {
-    return ask_listing(report, "cons", asking()).map(connections_in);
+    return ask_connections(report, asking());
   }
 
   // Who has no look to tell, as it keeps no record or has just started, has no stats before the

@@ -9,8 +9,7 @@
 namespace topod::ctl::top {
 
 Result<void> SessionList::add(const MemberReport& member, const Asking& asking) {
-  const std::string cons = TRY(ask_listing(member, "cons", asking));
-  std::vector<Connection> connections = connections_in(cons);
+  std::vector<Connection> connections = TRY(ask_connections(member, asking));
   std::ranges::stable_sort(connections, {}, &Connection::established_ms);
   for (const Connection& one : connections) {
     if (one.session.empty()) continue;
@@ -23,6 +22,7 @@ Result<void> SessionList::add(const MemberReport& member, const Asking& asking) 
                          {"timeoutMs", one.timeout_ms},
                          {"received", one.received},
                          {"last", one.last_op},
+                         {"login", one.login},
                          {"address", one.address}});
   }
   // Only a member that knows the command counts the leases.
@@ -53,6 +53,7 @@ void SessionList::read_leases(const std::string& listing, const MemberReport& me
              {"timeoutMs", parse_number(fields["ttlMs"]).value_or(0)},
              {"received", 0},
              {"last", "lease"},
+             {"login", is_renewed ? fields["user"] : ""},
              {"keys", parse_number(fields["keys"]).value_or(0)},
              {"prefix", fields["prefix"]},
              {"user", is_renewed ? fields["user"] : ""},

@@ -32,6 +32,7 @@ Json contender_json(const Contender& one, const Owners& owners) {
           {"since", one.since_ms},
           {"session", hex_number(one.session)},
           {"client", at.client},
+          {"login", at.login},
           {"server", at.server},
           {"state", name_of(owners.state_of(one.session))},
           {"lease", at.lease ? at.lease->text() : ""},

@@ -18,16 +18,6 @@ constexpr const char* kGlobal = "global";
 constexpr auto kRest = std::chrono::milliseconds(500);
 constexpr int64_t kHourMs = 3'600'000;
 
-// Services register with sequential ephemeral znodes too, but under names that no recipe has.
-bool is_group(const Queue& queue) {
-  const std::string name = lower_case(std::string(name_in(queue.holders.front().path)));
-  const auto has = [&](const char* part) { return name.contains(part); };
-  return queue.kind == Queue::Kind::kQueue &&
-         name.find_first_not_of("0123456789abcdef") != std::string::npos &&
-         std::ranges::none_of(std::array{"lock", "latch", "read", "writ", "lease", "n_"}, has) &&
-         !queue.path.contains("lock") && !queue.path.contains("elect");
-}
-
 // With these, other commands speak to the same servers.
 Json options_of(const GlobalOptions& options) {
   Json words = Json::array();
@@ -164,7 +154,8 @@ void ToposphereMonitor::put_tree(Ensemble& one) {
     return true;
   });
   one.all_queues = find_queues(contenders);
-  std::erase_if(one.all_queues, is_group);
+  std::erase_if(one.all_queues,
+                [](const Queue& queue) { return queue.kind == Queue::Kind::kGroup; });
   board_.put("tree " + one.name, {{"type", "tree"},
                                   {"ensemble", one.name},
                                   {"version", one.tree_seen},

@@ -69,6 +69,15 @@ TEST(Queues, MayBeSharedByReaders) {
   EXPECT_EQ(queues[0].waiters.size(), 1U);
 }
 
+TEST(Queues, OfServiceRegistrationsAreGroups) {
+  const auto kind_of = [](const std::string& path) {
+    return find_queues({contender(path, "", 1)}).at(0).kind;
+  };
+  EXPECT_EQ(kind_of("/services/web/member_0000000001"), Queue::Kind::kGroup);
+  EXPECT_EQ(kind_of("/jobs/nightly/_c_a-lock-0000000001"), Queue::Kind::kQueue);
+  EXPECT_STREQ(name_of(Queue::Kind::kGroup), "queue");
+}
+
 TEST(Queues, AreOnlyOfEphemeralSequentialZnodes) {
   EXPECT_TRUE(
       find_queues({contender("/a/plain", "", 1), contender("/a/0000000001", "", 0)}).empty());
@@ -93,21 +102,30 @@ TEST(Queues, OfVitessIncludePermanentKeys) {
 
 TEST(Owners, AreReadFromCons) {
   Owners owners;
-  owners.read_cons(
-      " /10.0.0.1:5555[1](queued=0,recved=1,sent=1,sid=0x10000000002,lop=PING,est=1)\n"
-      " /10.0.0.2:6666[0](queued=0,recved=1,sent=0)\n\n",
-      "h1:2181");
+  owners.add(connections_in(
+                 " /10.0.0.1:5555[1](queued=0,recved=1,sent=1,sid=0x10000000002,lop=PING,est=1)\n"
+                 " /10.0.0.2:6666[0](queued=0,recved=1,sent=0)\n\n"),
+             "", "h1:2181");
   ASSERT_EQ(owners.by_session.size(), 1U);
   EXPECT_EQ(owners.of(0x10000000002).client, "10.0.0.1:5555");
   EXPECT_EQ(owners.of(0x10000000002).server, "h1:2181");
+}
+
+TEST(Owners, HaveTheLoginsOfTheirConnections) {
+  Owners owners;
+  owners.add(connections_in(" /10.0.0.1:5[1](queued=0,sid=0x2,login=x509:CN=a (b),sid=0x3)\n"
+                            " /10.0.0.2:6[1](queued=0,login=x509:CN=vtctld)\n"),
+             "lease=0x7 ttlMs=30000 client=10.0.0.2:6\n", "h1:2181");
+  EXPECT_EQ(owners.of(2).login, "x509:CN=a (b),sid=0x3");
+  EXPECT_EQ(owners.of(7).login, "x509:CN=vtctld");
 }
 
 TEST(Owners, HaveAbandonedALockOnlyIfAllMembersSaySo) {
   const auto state_with = [](const std::string& second_member, bool is_complete) {
     Owners owners;
     owners.is_complete = is_complete;
-    owners.read_lcks("lease=0x7 ttlMs=86400000 leftMs=5 idleMs=700000 abandoned=1 client=\n", "h1");
-    owners.read_lcks("lease=0x7 ttlMs=86400000 leftMs=-1 idleMs=9 " + second_member, "h2");
+    owners.add({}, "lease=0x7 ttlMs=86400000 leftMs=5 idleMs=700000 abandoned=1 client=\n", "h1");
+    owners.add({}, "lease=0x7 ttlMs=86400000 leftMs=-1 idleMs=9 " + second_member, "h2");
     EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).left_ms, 5);
     EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).idle_ms, 9);
     EXPECT_EQ(owners.trouble_of(7).empty(), second_member.starts_with("abandoned=0"));

@@ -68,6 +68,7 @@ const contender_row = (one, place, is_first) =>
       {class: 'who'},
       one.who,
       one.reason ? h('span', {class: 'why'}, one.reason) : null,
+      one.login ? h('span', {class: 'why'}, `logged in as ${one.login}`) : null,
       // Where there is no room for columns.
       h('span', {class: 'through mono'}, one.session, one.client ? ` from ${one.client}` : ''),
     ),

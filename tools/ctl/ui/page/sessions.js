@@ -38,6 +38,7 @@ export function busiest(ensemble) {
 const COLUMNS = [
   ['Session', 'mono', (one) => (one.kind === 'lease' ? `lease ${one.session}` : one.session)],
   ['Client', 'mono', (one) => one.client],
+  ['Login', 'who', (one) => one.login],
   ['Server', 'num wide', (one) => one.serverId ?? one.server],
   ['Connected', 'num middle', (one) => (one.established ? ago(one.established) : '')],
   ['Timeout', 'num wide', (one) => span_of(one.timeoutMs)],
@@ -53,7 +54,7 @@ export function sessions_view(rest) {
   const ensemble = state.same_as.get(rest) || rest || 'global';
   const {answer, why} = asked('sessions', {ensemble}, true);
   const wanted = ui.session.trim().toLowerCase();
-  const list = (answer?.list || []).filter((one) => `${one.session} ${one.client} ${one.path || ''}`.toLowerCase().includes(wanted));
+  const list = (answer?.list || []).filter((one) => `${one.session} ${one.client} ${one.login} ${one.path || ''}`.toLowerCase().includes(wanted));
   const oninput = (event) => {
     ui.session = event.target.value;
     changed();
@@ -69,7 +70,7 @@ export function sessions_view(rest) {
       {class: 'tools'},
       h('h2', {}, 'Sessions'),
       ensemble_choice('sessions', ensemble),
-      h('input', {type: 'search', value: ui.session, 'aria-label': 'Filter the sessions', placeholder: 'Id, address or path', oninput}),
+      h('input', {type: 'search', value: ui.session, 'aria-label': 'Filter the sessions', placeholder: 'Id, address, login or path', oninput}),
       h('span', {class: 'dim', role: 'status'}, why || (answer ? count : 'Loading…')),
     ),
     (answer?.skipped || []).map((text) => h('p', {class: 'lost'}, text)),
