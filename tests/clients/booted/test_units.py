@@ -262,6 +262,22 @@ class OneMachine(MachinesCase):
         self.on('g1', 'systemctl disable topod')
         self.await_doctor('warning.*would not start after a reboot')
 
+    def test_doctor_reads_a_json_log_from_the_journal(self):
+        # Without the flight recorder's files, only the journal tells why the start fails.
+        self.on('g1', """topoctl init
+            systemctl stop topod
+            echo logFormat=json >> /etc/topod/topod.cfg
+            printf '[Socket]\\nListenStream=2181\\nService=systemd-tmpfiles-clean.service\\n' \\
+              > /etc/systemd/system/squatter.socket
+            mkdir /etc/systemd/system/topod.service.d
+            printf '[Service]\\nRestart=no\\n' > /etc/systemd/system/topod.service.d/once.conf
+            systemctl daemon-reload
+            systemctl start squatter.socket""")
+        self.on('g1', 'systemctl start topod', code=1)
+        self.on('g1', 'rm /var/lib/topod/record*')
+        self.await_success('g1', 'journalctl -o cat -u topod | grep "^{.*Address already in use"')
+        self.await_doctor('problem[^{]*Address already in use')
+
     def test_a_server_waits_for_its_disk_and_starts_with_it(self):
         self.on('g1', 'topoctl init --instance us-east1 --client-port 2182 --peer-port 2889\n'
                       'systemctl enable --now topod')
