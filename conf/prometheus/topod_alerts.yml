@@ -102,6 +102,17 @@ groups:
           action: Look for a CPU limit, other busy processes, steal time or swapping.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodstarved
 
+      - alert: TopodRepeatedStalls
+        # The difference is exact, whereas increase() would extrapolate two stalls to three.
+        expr: >
+          max_over_time((topod_loop_pauses_total - topod_loop_pauses_total offset 2m)[5m:15s]) >= 3
+          unless rate(topod_loop_stalled_seconds_total[2m]) > 0.25
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} stalled {{ $value }} times in two minutes, each time for a second or more.'
+          action: Check whether the process is suspended, the machine is frozen or migrated, or memory runs short.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrepeatedstalls
+
       - alert: TopodSlowDisk
         # Across a restart, Prometheus may detect the reset of only one of the two counters. A starved
         # server measures its stalls as part of its fsyncs. Repeated fsyncs of over a second count
@@ -460,6 +471,49 @@ groups:
           summary: The client {{ $labels.client }} of {{ $labels.ensemble }} gets replies for {{ $labels.path }} that are near or above jute.maxbuffer.
           action: Above that size, a Java client gets only ConnectionLoss. Run topoctl doctor for the request and the size.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlargereplies
+
+      - alert: TopodSessionLeak
+        # One address has half of all connections, and twice as many as a day earlier. Without that
+        # history, the number must still grow minutes after a start. The alert then lasts until it falls.
+        expr: >
+          sum by (ensemble, address) (topod_client_connections{address!="other"}) >= 200
+          and 2 * sum by (ensemble, address) (topod_client_connections) >= on (ensemble) group_left sum by (ensemble) (topod_client_connections)
+          and on (ensemble, address) (
+            sum by (ensemble, address) (topod_client_connections) >= 2 * (max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
+            or (sum by (ensemble, address) (topod_client_connections) > 1.2 * max_over_time(sum by (ensemble, address) (topod_client_connections)[10m:15s] offset 2m)
+              or on (ensemble, address) ALERTS{alertname="TopodSessionLeak",alertstate="firing"})
+              unless on (ensemble, address) max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
+        for: 3m
+        labels: {severity: ticket}
+        annotations:
+          summary: The client {{ $labels.address }} holds {{ $value }} connections to {{ $labels.ensemble }}, far more than before.
+          action: Check that client for a session leak. topoctl sessions {{ $labels.address }} lists its sessions and logins.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionleak
+
+      - alert: TopodWriteLoop
+        expr: max by (ensemble, address) (rate(topod_client_received_bytes_total{address!="other"}[2m])) > 1 * 2^20
+        for: 210s
+        labels: {severity: ticket}
+        annotations:
+          summary: The client {{ $labels.address }} keeps sending {{ $value | humanize1024 }}B a second to {{ $labels.ensemble }}.
+          action: Run topoctl doctor for its login and the path, and look for a write loop in that client.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodwriteloop
+
+      - alert: TopodRetryLoop
+        # Errors are not counted by client, so every request of another client is assumed to have
+        # failed. The remaining errors must be most of this client's requests.
+        expr: >
+          max by (ensemble, address) (
+            (rate(topod_client_requests_total{address!="other"}[2m]) - on (ensemble, instance) group_left ()
+              (sum by (ensemble, instance) (rate(topod_client_requests_total[2m]))
+                - sum by (ensemble, instance) (rate(topod_request_errors_total{operation=~"create.*|setData|multi"}[2m]))))
+            > rate(topod_client_requests_total[2m]) / 2) > 100
+        for: 210s
+        labels: {severity: ticket}
+        annotations:
+          summary: The client {{ $labels.address }} of {{ $labels.ensemble }} keeps sending at least {{ $value | printf "%.0f" }} writes a second that fail.
+          action: Run topoctl doctor for its login and the path, and look for a retry loop without a pause in that client.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodretryloop
 
       - alert: TopodForeignServer
         expr: count by (ensemble) (count by (ensemble, ensemble_id) (topod_cluster_info{ensemble_id!=""} and on (job, instance) topod_serving == 1)) > 1

@@ -93,6 +93,60 @@ tests:
           - {labels: '{alertname="TopodBackupFailed",ensemble="failed"}', value: 1}
           - {labels: '{alertname="TopodInodesLow",ensemble="inodes"}', value: 1}
 
+  # Three stalls in two minutes are repeated ones. Two are not, and neither are rare ones or a restart.
+  - interval: 10s
+    input_series:
+      - {series: 'topod_loop_pauses_total{ensemble="thrice"}', values: '0x20 1x3 2x3 3x40'}
+      - {series: 'topod_loop_pauses_total{ensemble="twice"}', values: '0x20 1x3 2x40'}
+      - {series: 'topod_loop_pauses_total{ensemble="rare"}', values: '0x12 1x12 2x12 3x12 4x12'}
+      - {series: 'topod_loop_pauses_total{ensemble="restarted"}', values: '9x20 0x40'}
+    promql_expr_test:
+      - expr: max by (alertname, ensemble) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TopodRepeatedStalls",ensemble="thrice"}', value: 1}
+
+  # Sessions that keep growing are a leak, also once the growth is small in comparison. Those of a
+  # start, those that move during a restart of a member, and a small share of all are not.
+  - interval: 10s
+    input_series:
+      - {series: 'topod_client_connections{ensemble="leaks",instance="a",address="10.0.0.1"}', values: '0+10x180'}
+      - {series: 'topod_client_connections{ensemble="starts",instance="a",address="10.0.0.1"}', values: '0x30 0+100x5 500x150'}
+      - {series: 'topod_client_connections{ensemble="moves",instance="a",address="10.0.0.1"}', values: '150x60 300x30 150x90'}
+      - {series: 'topod_client_connections{ensemble="moves",instance="b",address="10.0.0.1"}', values: '150x55 stale _x34 150x90'}
+      - {series: 'topod_client_connections{ensemble="minor",instance="a",address="10.0.0.1"}', values: '0+10x180'}
+      - {series: 'topod_client_connections{ensemble="minor",instance="a",address="other"}', values: '5000x180'}
+    promql_expr_test:
+      - expr: max by (alertname, ensemble) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
+      - expr: max by (alertname, ensemble) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
+
+  # Client loops: an import of a minute, the errors of many clients and failed reads are none.
+  - interval: 10s
+    input_series:
+      - {series: 'topod_client_received_bytes_total{ensemble="writes",address="10.0.0.1"}', values: '0+20000000x60'}
+      - {series: 'topod_client_received_bytes_total{ensemble="imports",address="10.0.0.1"}', values: '0x12 0+500000000x6 3000000000x42'}
+      - {series: 'topod_client_requests_total{ensemble="retries",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
+      - {series: 'topod_client_requests_total{ensemble="retries",instance="a",address="10.0.0.2"}', values: '0+500x60'}
+      - {series: 'topod_request_errors_total{ensemble="retries",instance="a",operation="create"}', values: '0+5000x60'}
+      - {series: 'topod_client_requests_total{ensemble="contended",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
+      - {series: 'topod_client_requests_total{ensemble="contended",instance="a",address="10.0.0.2"}', values: '0+5000x60'}
+      - {series: 'topod_request_errors_total{ensemble="contended",instance="a",operation="setData"}', values: '0+6000x60'}
+      - {series: 'topod_client_requests_total{ensemble="polls",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
+      - {series: 'topod_request_errors_total{ensemble="polls",instance="a",operation="exists"}', values: '0+5000x60'}
+      - {series: 'topod_request_errors_total{ensemble="polls",instance="a",operation="create"}', values: '0+0x60'}
+    promql_expr_test:
+      - expr: max by (alertname, ensemble) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TopodWriteLoop",ensemble="writes"}', value: 1}
+          - {labels: '{alertname="TopodRetryLoop",ensemble="retries"}', value: 1}
+
   # Flushes of 2 ms are well, flushes of 50 ms are not; a disk that nobody writes to is not slow.
   - interval: 10s
     input_series:

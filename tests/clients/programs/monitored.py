@@ -11,7 +11,7 @@ from topoctl.tool import OF_THE_MACHINE as FINDINGS_OF_THE_MACHINE
 
 # A test machine that is busy or has a full disk raises these.
 ALERTS_OF_THE_MACHINE = {'TopodSlowDisk', 'TopodDiskLow', 'TopodStarved', 'TopodSlowWrites',
-                         'TopodWriteOutage', 'TopodProxyStalls'}
+                         'TopodWriteOutage', 'TopodProxyStalls', 'TopodRepeatedStalls'}
 # The lock alerts fire only after minutes, but these gauges grow from the first moment.
 LOCK_AGES = '{__name__=~"topod_lock_longest_(wait|hold)_seconds"}'
 

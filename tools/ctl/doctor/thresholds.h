@@ -2,6 +2,7 @@
 // conf/prometheus/topod_alerts.yml to them. A threshold that only one check uses is in its file.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 namespace topod::ctl::doctor {
@@ -12,6 +13,9 @@ inline constexpr double kSlowWriteMs = 100;
 inline constexpr double kSlowFsyncMs = 50;
 // A server is starved if its event loop is due, but does not run, for this share of the time.
 inline constexpr int64_t kStarvedPercent = 25;
+// A server keeps pausing if it stalls this often within this time, each time for a second or more.
+inline constexpr size_t kRepeatedPauses = 3;
+inline constexpr int64_t kPauseWindowMs = 120'000;
 
 // A disk is low below this share of its size, unless that is still plenty.
 inline constexpr int64_t kLowDiskPercent = 10;
@@ -41,6 +45,15 @@ inline constexpr int64_t kRepeatsSpreadMs = 20'000;
 // The sessions of all clients count together, whether or not they held anything.
 inline constexpr int64_t kExpiryWindowMs = 300'000;
 inline constexpr int64_t kManyExpiries = 10;
+
+// A client that holds this many sessions, and half of all, may have a leak.
+inline constexpr double kManySessions = 200;
+// What a client sets up at its start is only a leak if it grows by this share afterwards.
+inline constexpr double kLeakShare = 0.2;
+// A client is in a loop if it exceeds either rate for this long. An import is usually shorter.
+inline constexpr double kWrittenBytesPerSecond = 1 << 20;
+inline constexpr double kFailedWritesPerSecond = 100;
+inline constexpr int64_t kLongWritingMs = 90'000;
 
 // Vitess stops waiting for a lock after 45 s.
 inline constexpr int64_t kLongLockWaitMs = 30'000;

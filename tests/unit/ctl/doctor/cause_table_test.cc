@@ -92,6 +92,10 @@ std::optional<Cause> cause_of_alert(const std::string& alert) {
       {"TopodNoMetrics", kCellSilent},
       {"TopodSlowWrites", kRequestsSlowMean},
       {"TopodStarved", kServerPausedOften},
+      {"TopodRepeatedStalls", kServerPaused},
+      {"TopodSessionLeak", kClientSessions},
+      {"TopodWriteLoop", kClientRequestsBytes},
+      {"TopodRetryLoop", kClientRequestsFailing},
       {"TopodBackupFailed", kBackupOldFailed},
       {"TopodNoLeader", kQuorumLost},
       {"TopodWriteOutage", kQuorumLost},
@@ -160,6 +164,17 @@ TEST(CauseTable, TheAlertsHaveTheThresholdsOfDoctor) {
   expect("TopodSlowWrites", ") > {} ", kSlowWriteMs / 1'000);
   expect("TopodSlowDisk", ") > {} ", kSlowFsyncMs / 1'000);
   expect("TopodStarved", ") > {} ", share(kStarvedPercent));
+  expect("TopodRepeatedStalls", " offset {}m)", kPauseWindowMs / 60'000);
+  expect("TopodRepeatedStalls", ") >= {} ", +kRepeatedPauses);
+  expect("TopodRepeatedStalls", ") > {} ", share(kStarvedPercent));
+  expect("TopodSessionLeak", ") >= {} ", +kManySessions);
+  expect("TopodSessionLeak", "> {} * max_over_time", 1 + kLeakShare);
+  expect("TopodWriteLoop", ") > {} * 2^20", kWrittenBytesPerSecond / (1 << 20));
+  expect("TopodRetryLoop", ") > {} ", +kFailedWritesPerSecond);
+  for (const char* alert : {"TopodWriteLoop", "TopodRetryLoop"}) {
+    // A rate stays high for the two minutes of its window.
+    expect(alert, "for: {}s ", 120 + kLongWritingMs / 1'000);
+  }
   expect("TopodFollowerLags", "lag_seconds > {} ", limits::kMemberLagMs / 1'000);
   expect("TopodDiskLow", "size_bytes < {} ", share(kLowDiskPercent));
   expect("TopodDiskLow", "free_bytes < {} * 2^30", kPlentyOfDiskBytes >> 30);

@@ -11,7 +11,6 @@ namespace topod::ctl::doctor {
 
 namespace {
 
-constexpr double kManySessions = 200;
 constexpr double kManyWatches = 5'000;
 constexpr double kManyZnodes = 5'000;
 constexpr double kZnodesPerSecond = 1;
@@ -21,16 +20,11 @@ constexpr int64_t kChurnMs = 3 * kMinuteMs;
 // Members end their minutes at about the same time.
 constexpr int64_t kSliceMinMs = 1'000;
 // An application sets up its znodes, watches and sessions in its first minute and the next. They
-// are only a leak if they grow by this share afterwards, or are this many times the above limits.
+// are only a leak if they grow by kLeakShare afterwards, or are this many times their limits.
 constexpr int64_t kStartupMs = kMinuteMs - kSliceMinMs;
-constexpr double kLeakShare = 0.2;
 constexpr double kExcessFactor = 10;
 constexpr double kRequestsPerSecond = 1'000;
 constexpr int64_t kBusyPercent = 70;
-// Every member logs these bytes, and keeps them in its history. An import is usually shorter.
-constexpr double kWrittenBytesPerSecond = 1 << 20;
-constexpr double kFailedWritesPerSecond = 100;
-constexpr int64_t kLongWritingMs = 90'000;
 
 // The use of all servers by one client or by all clients. No file can overflow a double.
 struct Use {

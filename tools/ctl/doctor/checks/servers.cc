@@ -167,12 +167,12 @@ void check_starvation(Examination& exam, const Record& record, const Minute& min
       look == nullptr || 100 * look->stalled_ms < kStarvedPercent * (look->to_ms - look->from_ms);
 }
 
-// Returns whether a server keeps pausing: its last three pauses span less than two minutes, and the
-// time since the last pause is shorter than that span.
+// Returns whether a server keeps pausing: its last pauses lie within kPauseWindowMs, and the
+// time since the last pause is shorter than their span.
 bool is_due_again(const std::vector<int64_t>& pauses_ms, int64_t now_ms) {
-  if (pauses_ms.size() < 3) return false;
-  const int64_t span_ms = pauses_ms.back() - pauses_ms[pauses_ms.size() - 3];
-  return span_ms < 2 * kMinuteMs && now_ms - pauses_ms.back() < span_ms;
+  if (pauses_ms.size() < kRepeatedPauses) return false;
+  const int64_t span_ms = pauses_ms.back() - pauses_ms[pauses_ms.size() - kRepeatedPauses];
+  return span_ms < kPauseWindowMs && now_ms - pauses_ms.back() < span_ms;
 }
 
 void check_stalls(Examination& exam, const Record& record) {
