@@ -82,7 +82,9 @@ class Advice(MachinesCase):
         line = printed(machine.tool('client', 'alice', '--read-only', '-o', 'text').out)['zkCli']
         done = subprocess.run(['bash', '-c', line + ' get /owner'], capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, timeout=DEADLINE, check=False)
-        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (0, 'shop'), done.stderr)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        # Another thread of zkCli prints the connection event, before or after the value.
+        self.assertIn('shop', done.stdout.splitlines())
 
     def test_a_replacement_takes_the_cell_and_the_stale_record_is_found_and_updated(self):
         machines = first, second, third = [self.machine() for _ in range(3)]
