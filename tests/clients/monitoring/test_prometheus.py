@@ -236,7 +236,8 @@ class RulesTest(unittest.TestCase):
     def test_each_alert_fires_for_its_cause_at_its_time(self):
         with tempfile.TemporaryDirectory() as folder:
             shutil.copy(CONF / 'prometheus/topod_alerts.yml', folder)
-            for name in 'alerts_test.yml', 'backup_alert_test.yml', 'proxy_alerts_test.yml':
+            for name in ('alerts_test.yml', 'backup_alert_test.yml', 'leak_alert_test.yml',
+                         'proxy_alerts_test.yml'):
                 shutil.copy(pathlib.Path(__file__).with_name(name), folder)
                 promtool('test', 'rules', name, cwd=folder)
 
