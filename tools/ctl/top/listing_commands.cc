@@ -60,12 +60,11 @@ Result<int> run_sessions(const Target& target, const SessionsOptions& options) {
       return value.empty() ? "-" : value;
     };
     const bool is_lease = one["kind"] == "lease";
-    const bool shows_login = target.console().is_for_person() && !is_lease;
-    table.add(
-        {text("session"), with_login(text("client"), shows_login ? one.value("login", "") : ""),
-         text("server"), is_lease ? "-" : age_text(wall_ms() - one["established"].get<int64_t>()),
-         one["timeoutMs"].dump(), one["received"].dump(),
-         is_lease ? lease_text(one) : one["last"].get<std::string>()});
+    const std::string login = target.console().is_for_person() ? one.value("login", "") : "";
+    table.add({text("session"), with_login(text("client"), login), text("server"),
+               is_lease ? "-" : age_text(wall_ms() - one["established"].get<int64_t>()),
+               one["timeoutMs"].dump(), one["received"].dump(),
+               is_lease ? lease_text(one) : one["last"].get<std::string>()});
   }
   target.console().print(table, json);
   if (table.empty() && code == kDone) {

@@ -11,7 +11,9 @@ namespace topod::ctl::top {
 Result<void> SessionList::add(const MemberReport& member, const Asking& asking) {
   std::vector<Connection> connections = TRY(ask_connections(member, asking));
   std::ranges::stable_sort(connections, {}, &Connection::established_ms);
+  std::map<std::string, std::string> logins;
   for (const Connection& one : connections) {
+    logins[one.peer] = one.login;
     if (one.session.empty()) continue;
     sessions_.push_back({{"session", one.session},
                          {"kind", "session"},
@@ -27,13 +29,15 @@ Result<void> SessionList::add(const MemberReport& member, const Asking& asking) 
   }
   // Only a member that knows the command counts the leases.
   if (member.metrics().etcd_leases() > 0) {
-    read_leases(TRY(ask_listing(member, "leas", asking)), member);
+    read_leases(TRY(ask_listing(member, "leas", asking)), member, logins);
   }
   return {};
 }
 
 // The client and the server of a lease are those of the latest renewal that a member remembers.
-void SessionList::read_leases(const std::string& listing, const MemberReport& member) {
+// Once that connection has closed, only the client's name in the list of clients is known.
+void SessionList::read_leases(const std::string& listing, const MemberReport& member,
+                              const std::map<std::string, std::string>& logins) {
   for (const std::string& line : split<std::string>(listing, '\n')) {
     auto fields = fields_in(line, ' ');
     if (!fields.contains("lease")) continue;
@@ -44,6 +48,7 @@ void SessionList::read_leases(const std::string& listing, const MemberReport& me
         (!is_renewed || lease["idleMs"] <= idle_ms))
       continue;
     std::string_view peer = fields["client"];
+    const auto login = logins.find(fields["client"]);
     lease = {{"session", fields["lease"]},
              {"kind", "lease"},
              {"client", is_renewed ? fields["client"] : ""},
@@ -53,7 +58,7 @@ void SessionList::read_leases(const std::string& listing, const MemberReport& me
              {"timeoutMs", parse_number(fields["ttlMs"]).value_or(0)},
              {"received", 0},
              {"last", "lease"},
-             {"login", is_renewed ? fields["user"] : ""},
+             {"login", login != logins.end() ? login->second : fields["user"]},
              {"keys", parse_number(fields["keys"]).value_or(0)},
              {"prefix", fields["prefix"]},
              {"user", is_renewed ? fields["user"] : ""},

@@ -17,7 +17,8 @@ class SessionList {
   [[nodiscard]] Json to_json(const std::string& address = {}) const;
 
  private:
-  void read_leases(const std::string& listing, const MemberReport& member);
+  void read_leases(const std::string& listing, const MemberReport& member,
+                   const std::map<std::string, std::string>& logins);
 
   Json sessions_ = Json::array();
   std::map<std::string, Json> leases_;
