@@ -1,35 +1,17 @@
 #include "server/monitor/lock_tracker.h"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <iterator>
-#include <ranges>
 #include <utility>
 
 #include "proto/base/path_prefix.h"
-#include "proto/base/timestamp_name.h"
+#include "proto/base/queue_names.h"
 #include "server/state/etcd/keys.h"
 
 namespace topod::monitor {
 
 namespace {
-
-constexpr size_t kSequenceDigits = 10;
-
-bool is_sequential(std::string_view name) {
-  return name.size() >= kSequenceDigits && std::all_of(name.end() - kSequenceDigits, name.end(),
-                                                       [](char c) { return c >= '0' && c <= '9'; });
-}
-
-// Whether this sequential name is that of a shared lock in ZooKeeper's own recipe ("read-", or
-// "GUID-read-" with a protected name), Curator or kazoo.
-bool is_reader(std::string_view name) {
-  if (!is_sequential(name)) return false;
-  const std::string_view prefix = name.substr(0, name.size() - kSequenceDigits);
-  return prefix == "read-" || prefix.ends_with("-read-") || prefix.ends_with("__READ__") ||
-         prefix.ends_with("__rlock__");
-}
 
 // etcd's own recipes name a place after its lease, in hexadecimal.
 bool is_named_after(std::string_view name, int64_t lease) {
@@ -42,41 +24,12 @@ bool is_contender(const state::Tree& tree, state::NodeSlot slot) {
   const state::NodeFields fields = tree.fields(slot);
   if (fields.kind == state::NodeKind::kEphemeral) {
     const std::string_view name = tree.name(slot);
-    if (is_sequential(name) && !ends_in_timestamp(name, fields.ctime_ms)) return true;
+    if (ends_in_sequence(name) && !ends_in_timestamp(name, fields.ctime_ms)) return true;
     if (is_named_after(name, fields.owner_or_ttl_ms)) return true;
   }
   const state::NodeSlot queue = tree.parent(slot);
   return queue != state::kNoNode && tree.name(queue) == "locks" && tree.data(slot) &&
          state::is_vitess_lock_queue(tree.path(queue));
-}
-
-// Whether a lock recipe of Vitess, etcd, ZooKeeper, Curator or kazoo gives its contenders this
-// name.
-bool is_of_lock_recipe(std::string_view name) {
-  if (is_reader(name) ||
-      std::ranges::all_of(name, [](unsigned char c) { return std::isxdigit(c) != 0; })) {
-    return true;
-  }
-  const std::string_view prefix = name.substr(0, name.size() - kSequenceDigits);
-  if (prefix.ends_with("block-")) return false;  // ClickHouse numbers its inserts that way.
-  return prefix.ends_with("lock-") || prefix.ends_with("write-") || prefix.ends_with("__lock__") ||
-         prefix.ends_with("__WRIT__");
-}
-
-// Returns whether the path has one of these words in any case, perhaps with a final s. A capital
-// letter may begin a word, as in "jobLock".
-bool has_word(std::string_view path, std::initializer_list<std::string_view> words) {
-  const auto is_one_word = [](unsigned char a, unsigned char b) {
-    return std::isalpha(a) != 0 &&
-           (std::islower(b) != 0 || (std::isupper(a) != 0 && std::isupper(b) != 0));
-  };
-  return std::ranges::any_of(path | std::views::chunk_by(is_one_word), [&](const auto& letters) {
-    std::string word;
-    for (const char c : letters)
-      word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    if (word.ends_with('s')) word.pop_back();
-    return std::ranges::contains(words, word);
-  });
 }
 
 // Applications may have a queue for each user or order, so its own name is left out of the label,
@@ -152,19 +105,16 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
     labels_.hold(queue.label);
     queue.is_vitess_lock = state::is_vitess_lock_queue(path);
     queue.path_hash = std::hash<std::string>()(path);
-    // Vitess keeps the candidates of its elections in "elections/NAME/locks".
-    queue.may_be_lock =
-        is_of_lock_recipe(tree.name(slot)) && !has_word(path, {"election", "leader"});
+    const QueueUse use = use_of_queue(path, tree.name(slot));
+    queue.may_be_lock = use == QueueUse::kLock || use == QueueUse::kLockOrElection;
     const auto holds = short_holds_.find(queue.path_hash);
     const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
-    // `has_word` removes the final s of "mutexes".
     queue.is_real_lock =
-        queue.is_vitess_lock ||
-        (queue.may_be_lock && (was_lock || has_word(path, {"lock", "mutex", "mutexe"})));
+        queue.is_vitess_lock || use == QueueUse::kLock || (queue.may_be_lock && was_lock);
   }
   parents_.emplace(id, directory);
   Contender contender;
-  contender.is_reader = is_reader(tree.name(slot));
+  contender.is_reader = is_reader_name(tree.name(slot));
   const state::NodeFields fields = tree.fields(slot);
   contender.created_ms = fields.ctime_ms;
   if (fields.kind == state::NodeKind::kEphemeral) {

@@ -6,8 +6,8 @@
 //
 // The standbys of an election and the members of a group wait for as long as all is well, and some
 // elections use the names of a lock recipe. Current waits and holds are therefore reported only for
-// a *real lock*. That is the queue of a lock recipe whose path says "lock" or "mutex", or whose
-// holders have often released it quickly, unless the path says "election" or "leader".
+// a *real lock*. That is a queue whose names say so (`use_of_queue`), or one of a lock recipe
+// whose holders have often released it quickly.
 //
 // Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once

@@ -1,10 +1,9 @@
 #include "tools/ctl/locks/queues.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "proto/base/timestamp_name.h"
+#include "proto/base/queue_names.h"
 #include "server/state/etcd/keys.h"
 #include "tools/client/core/queue.h"
 #include "tools/ctl/base/text.h"
@@ -44,16 +43,6 @@ Queue queue_at(const std::string& path) {
     queue.kind = Queue::Kind::kElection;
   }
   return queue;
-}
-
-// Services register with sequential ephemeral znodes too, but under names that no recipe has.
-bool is_group(const Queue& queue) {
-  const std::string name = lower_case(std::string(name_in(queue.holders.front().path)));
-  const auto has = [&](const char* part) { return name.contains(part); };
-  return queue.kind == Queue::Kind::kQueue &&
-         name.find_first_not_of("0123456789abcdef") != std::string::npos &&
-         std::ranges::none_of(std::array{"lock", "latch", "read", "writ", "lease", "n_"}, has) &&
-         !queue.path.contains("lock") && !queue.path.contains("elect");
 }
 
 // etcd's own recipes name a place after its lease, in hexadecimal.
@@ -161,7 +150,10 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
       const bool holds = client::predecessor(entries, entry.name, entry.is_reader) == nullptr;
       (holds ? queue.holders : queue.waiters).push_back(contender_of(**found));
     }
-    if (is_group(queue)) queue.kind = Queue::Kind::kGroup;
+    if (queue.kind == Queue::Kind::kQueue &&
+        use_of_queue(path, entries.front().name) == QueueUse::kGroup) {
+      queue.kind = Queue::Kind::kGroup;
+    }
     queues.push_back(std::move(queue));
   }
   return queues;

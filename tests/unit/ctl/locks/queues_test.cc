@@ -73,8 +73,15 @@ TEST(Queues, OfServiceRegistrationsAreGroups) {
   const auto kind_of = [](const std::string& path) {
     return find_queues({contender(path, "", 1)}).at(0).kind;
   };
-  EXPECT_EQ(kind_of("/services/web/member_0000000001"), Queue::Kind::kGroup);
-  EXPECT_EQ(kind_of("/jobs/nightly/_c_a-lock-0000000001"), Queue::Kind::kQueue);
+  for (const std::string group : {"/services/web/member_", "/clock/member_", "/blocklist/node-",
+                                  "/selection/node-", "/api/admin_", "/lock-manager/instance-"}) {
+    EXPECT_EQ(kind_of(group + "0000000001"), Queue::Kind::kGroup) << group;
+  }
+  for (const std::string queue :
+       {"/jobs/nightly/_c_a-lock-", "/nightly/x-7205759403-", "/app/mutex/node-", "/myLock/node-",
+        "/leader/member_", "/master/node-", "/app/candidate-", "/app/n_", "/t/LOCK-SHARED-"}) {
+    EXPECT_EQ(kind_of(queue + "0000000001"), Queue::Kind::kQueue) << queue;
+  }
   EXPECT_STREQ(name_of(Queue::Kind::kGroup), "queue");
 }
 
