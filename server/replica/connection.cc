@@ -15,9 +15,11 @@ void Connection::name_client(std::string& name) const {
   for (const state::AuthId& one : ids) {
     if (one.scheme == state::kSchemeIp) continue;
     name.append(" ").append(one.scheme);
-    if (!one.id.empty()) name.append(":").append(without_secret(one.scheme, one.id));
+    if (!one.id.empty() && !one.is_name_secret)
+      name.append(":").append(without_secret(one.scheme, one.id));
   }
-  if (name.size() > kClientNameBytesMax) name.resize(kClientNameBytesMax);
+  if (name.size() > kClientNameBytesMax)
+    name.replace(kClientNameBytesMax - 3, std::string::npos, "...");
 }
 
 std::string Connection::login() const {

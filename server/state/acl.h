@@ -27,7 +27,9 @@ namespace topod::state {
 struct AuthId {
   std::string scheme;
   std::string id;
-  bool operator==(const AuthId&) const = default;
+  // A digest credential without a colon is its own user name. Only its connection knows this.
+  bool is_name_secret = false;
+  bool operator==(const AuthId& other) const { return scheme == other.scheme && id == other.id; }
 };
 
 inline constexpr std::string_view kSchemeWorld = "world";

@@ -66,7 +66,8 @@ tl::expected<std::vector<AuthId>, ErrorCode> authenticate(NullableBytes scheme, 
   }
   if (*scheme != kSchemeDigest || !config.digest_enabled || !auth) return refused;
 
-  AuthId id{std::string(kSchemeDigest), digest_id(*auth, config.digest_algorithm)};
+  AuthId id{std::string(kSchemeDigest), digest_id(*auth, config.digest_algorithm),
+            !auth->contains(':')};
   const bool is_super = !config.super_digest.empty() && id.id == config.super_digest;
   if (!is_super && config.digest_users && !config.digest_users->contains(id.id)) return refused;
   std::vector<AuthId> proved;
