@@ -27,7 +27,7 @@ Json shard_json(const std::string& name, const Record& record) {
 
 Json contender_json(const Contender& one, const Owners& owners) {
   const Owner at = owners.of(one.session);
-  return {{"who", owner_name(one)},
+  return {{"who", one.who.empty() && !at.login.empty() ? at.login : owner_name(one)},
           {"reason", one.reason},
           {"since", one.since_ms},
           {"session", hex_number(one.session)},

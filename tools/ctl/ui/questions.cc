@@ -203,9 +203,11 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
     const int64_t at_ms =
         is_now ? doctor::end_of(*round->records) - 2 * Stats::kStepMs : TRY(moment_in(value("at")));
     const auto records = is_now ? *round->records : doctor::read_records(ask(at_ms - kMinuteMs));
-    return json_text(
-        to_json(top::View{.servers = top::servers_at("", records, at_ms),
-                          .sorted_by = top::measure_named(value("sort")).value_or(0)}));
+    const top::View view{.servers = top::servers_at("", records, at_ms),
+                         .sorted_by = top::measure_named(value("sort")).value_or(0)};
+    Json json = to_json(view);
+    json["isWithheld"] = !top::omissions(view).empty();
+    return json_text(json);
   }
   const bool is_global = ensemble == "global";
   if (value("day").empty()) {

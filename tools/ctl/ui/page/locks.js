@@ -1,7 +1,7 @@
 // Locks and elections: who holds, who waits, for how long, and what went on in the last hour.
 import {change, get} from './api.js';
 import {h} from './dom.js';
-import {ago, clock, copyable, empty, host_of, plural, span_of, topoctl} from './parts.js';
+import {ago, clock, copyable, empty, host_of, login_of, plural, span_of, topoctl} from './parts.js';
 import {findings_on, has_vitess, lost_since, now, state} from './state.js';
 import {ask, say} from './ui.js';
 
@@ -65,10 +65,10 @@ const contender_row = (one, place, is_first) =>
     h('td', {class: 'place'}, place),
     h(
       'td',
-      {class: 'who'},
+      {class: 'who', title: [one.who, one.reason, login_of(one)].filter(Boolean).join(', ')},
       one.who,
       one.reason ? h('span', {class: 'why'}, one.reason) : null,
-      one.login ? h('span', {class: 'why'}, `logged in as ${one.login}`) : null,
+      login_of(one) ? h('span', {class: 'why'}, login_of(one)) : null,
       // Where there is no room for columns.
       h('span', {class: 'through mono'}, one.session, one.client ? ` from ${one.client}` : ''),
     ),

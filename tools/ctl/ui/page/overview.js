@@ -15,6 +15,7 @@ import {
   linked,
   long_name,
   per_second,
+  login_of,
   plural,
   sentence,
   short_alias,
@@ -143,6 +144,7 @@ const held_now = () => {
                   h('a', {href: '#/locks'}, h('b', {}, one.name)),
                   ' ',
                   one.holders[0].reason || h('span', {class: 'dim'}, one.holders[0].who),
+                  login_of(one.holders[0]) ? h('span', {class: 'why'}, login_of(one.holders[0])) : null,
                 ),
                 h(
                   'td',

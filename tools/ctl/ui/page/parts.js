@@ -239,3 +239,6 @@ export function windowed(id, rows, height, make_row, props) {
     h('div', {key: 'below', 'aria-hidden': 'true', style: {height: `${(rows.length - last) * height}px`}}),
   );
 }
+
+// A contender that gives no name is already called by its login.
+export const login_of = (one) => (one.login && one.login !== one.who ? `logged in as ${one.login}` : '');

@@ -7,12 +7,13 @@ import {changed, ui} from './ui.js';
 
 const BUSIEST_MAX = 6;
 const SESSIONS_MAX = 500;
+const WITHHELD = 'The servers show this only to a client certificate, or to root on their machines.';
 
 const path_link = (ensemble, path) => h('a', {class: 'goto', href: to_node(ensemble, path)}, path);
 
 export function busiest(ensemble) {
   const {answer, why} = asked('top', {ensemble, at: 'now', sort: ui.sort}, true);
-  const none = (text) => h('p', {class: 'dim none'}, why || (answer ? text : 'Loading…'));
+  const none = (text) => h('p', {class: 'dim none'}, why || (!answer ? 'Loading…' : answer.isWithheld ? WITHHELD : text));
   const subtree = ({path, percent}) =>
     h('tr', {key: path}, h('td', {class: 'who'}, path_link(ensemble, path)), h('td', {class: 'num'}, `${Math.round(percent)} %`));
   return h(
@@ -60,7 +61,8 @@ export function sessions_view(rest) {
     changed();
   };
   const row = (one) => h('tr', {key: one.session}, COLUMNS.map(([, kind, cell]) => h('td', {class: kind}, cell(one, ensemble))));
-  const count = plural(list.length, 'session') + (list.length > SESSIONS_MAX ? `, the first ${SESSIONS_MAX} shown` : '');
+  const listed = plural(list.length, 'session') + (answer?.skipped?.length ? ' on the servers that answered' : '');
+  const count = listed + (list.length > SESSIONS_MAX ? `, the first ${SESSIONS_MAX} shown` : '');
   return h(
     'main',
     {class: 'page sessions', id: 'main'},
