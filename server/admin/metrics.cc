@@ -85,6 +85,19 @@ void add_refusals(const MetricsView& view, MetricFamilies& families) {
   }
 }
 
+void add_writers(const WriterRates& writers, MetricFamilies& families) {
+  families.family("topod_client_written_bytes_per_second", MetricType::Gauge,
+                  "Bytes of writes in the last minute, for the three clients that had the most, if "
+                  "they had a mebibyte.");
+  for (const auto& [client, rate] : writers.bytes)
+    families.add(rate, {{"client", escaped(client)}});
+  families.family("topod_client_failed_writes_per_second", MetricType::Gauge,
+                  "Failed writes in the last minute, for the three clients that had the most, if "
+                  "they had 100. A connection counts only while most of its writes fail.");
+  for (const auto& [client, rate] : writers.failed)
+    families.add(rate, {{"client", escaped(client)}});
+}
+
 void add_clients(const Stats& stats, MetricFamilies& families) {
   families.gauge("topod_connections", "Open client connections.", number(stats.connections));
   families.counter("topod_connections_accepted_total", "Client connections accepted.",
@@ -251,6 +264,7 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
                    "Stalls of the event loop that lasted a second or more.", number(view.pauses));
   add_errors(view, families);
   add_refusals(view, families);
+  add_writers(view.writers, families);
   add_clients(stats, families);
   families.gauge("topod_znodes", "Number of znodes in the tree.", number(stats.znodes));
   families.gauge("topod_ephemeral_znodes", "Number of ephemeral znodes in the tree.",
@@ -270,7 +284,7 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   add_locks_now(view.locks, families);
   families.family("topod_lock_long_wait_seconds", MetricType::Gauge,
                   "The ten longest current lock waits of a minute or more, by the lock's full "
-                  "path, in or below a directory named locks. Reported by the leader.");
+                  "path. Elections and groups are left out. Reported by the leader.");
   for (const LockWait& wait : view.long_lock_waits) {
     families.add(static_cast<double>(wait.wait_us) * 1e-6, {{"path", wait.path}});
   }

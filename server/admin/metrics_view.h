@@ -14,6 +14,12 @@
 
 namespace topod::admin {
 
+// What the heaviest writers did per second in the last minute, by client.
+struct WriterRates {
+  std::map<std::string, double> bytes;
+  std::map<std::string, double> failed;
+};
+
 // By client address or path prefix.
 struct LoadMetrics {
   std::string name;
@@ -100,6 +106,7 @@ struct MetricsView {
   uint64_t locks_not_followed = 0;
   FailureCounts failures;
   std::vector<ClientFailures> recent_failures;
+  WriterRates writers;
   EarlierMetrics a_minute_ago;
 };
 

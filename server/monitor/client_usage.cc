@@ -84,6 +84,7 @@ void ClientUsage::add(const ClientUsage& later) {
   path_requests += later.path_requests;
   path_bytes += later.path_bytes;
   failures.add(later.failures);
+  writers.add(later.writers);
   lock_waits = later.lock_waits;
   if (later.slowest_us.value > slowest_us.value) slowest_us = later.slowest_us;
   if (later.largest_bytes.value > largest_bytes.value) largest_bytes = later.largest_bytes;
@@ -95,6 +96,7 @@ void ClientUsage::write(size_t count, Json& line) const {
     line["largest"] = json_of(largest_bytes, "bytes", largest_bytes.value);
   }
   failures.write(count, line);
+  writers.write(line);
   for (const admin::LockWait& wait : lock_waits) {
     Json& item =
         line.contains("lockWait") ? line["moreLockWaits"].emplace_back() : line["lockWait"];

@@ -11,6 +11,7 @@
 
 #include "server/admin/metrics_view.h"
 #include "server/monitor/failures.h"
+#include "server/monitor/heavy_writers.h"
 #include "server/record/recorder_store.h"
 #include "server/record/sketch.h"
 
@@ -43,6 +44,7 @@ struct ClientUsage {
   Peak slowest_us;
   Peak largest_bytes;
   Failures failures;
+  HeavyWriters writers;
   std::vector<admin::LockWait> lock_waits;  // the longest ones at the end of the period
 
   [[nodiscard]] uint64_t total(Measure measure) const { return sketches[measure].total(); }

@@ -2,6 +2,7 @@ monitor_sources = files(
   'administration.cc',
   'client_usage.cc',
   'failures.cc',
+  'heavy_writers.cc',
   'load_meter.cc',
   'lock_owner.cc',
   'lock_tracker.cc',

@@ -82,6 +82,15 @@ void Meters::take_usage(Connection& connection, bool is_dropped) {
                                      static_cast<uint64_t>(std::max<int64_t>(usage.znodes, 0)));
   keep_greater(client_usage_.slowest_us, usage.slowest_us, who_);
   keep_greater(client_usage_.largest_bytes, usage.largest_bytes, who_);
+  if (const auto& written = usage.written_bytes; written.sum > 0) {
+    client_usage_.writers.add_bytes(who_, written.sum, written.op,
+                                    recorded(path_in_body(written.op, written.body)));
+  }
+  // Recipes expect some writes to fail, as when they create a znode before its parent.
+  if (const auto& failed = usage.failed_writes; 2 * failed.sum > usage.writes) {
+    client_usage_.writers.add_failed(who_, failed.sum, failed.op,
+                                     recorded(path_in_body(failed.op, failed.body)));
+  }
   load_.used(connection.id, usage.requests, usage.bytes_in);
   for (const replica::Usage::Failed& failed : usage.failed) note_failed(failed, is_dropped);
 }

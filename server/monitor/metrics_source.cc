@@ -71,6 +71,7 @@ admin::MetricsView MetricsSource::view() const {
   if (view.stats.is_serving) view.lasting_locks = meters.lasting_locks(kLastingLocksMax, now);
   view.failures = meters.failure_counts();
   view.recent_failures = recorder.recent_failures().most_frequent(kFailingClientsMax);
+  view.writers = recorder.writers();
   view.locks_not_followed = meters.locks().not_followed();
   return view;
 }

@@ -88,6 +88,7 @@ void Recorder::end_look(bool ends_minute) {
   record::Json minute = json_of(minute_began_, minute_, now, kClientsOfMinute);
   if (ends_minute) {
     parts_.log_copy.end_minute();
+    writers_ = minute_.client_usage.writers.rates(minute["s"].get<double>());
     minute_before_ = {std::exchange(minute_began_, now).stats,
                       std::exchange(minute_traffic_, parts_.meters.load().traffic())};
     earlier_failures_.push_back(std::move(minute_.client_usage.failures));

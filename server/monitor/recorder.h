@@ -50,6 +50,8 @@ class Recorder {
   [[nodiscard]] const admin::EarlierMetrics& a_minute_ago() const { return minute_before_; }
   // Returns the failures of the last ten minutes, up to the end of the last look.
   [[nodiscard]] Failures recent_failures() const;
+  // Returns the heaviest writers of the last minute that has ended.
+  [[nodiscard]] const admin::WriterRates& writers() const { return writers_; }
   // Returns the length of all stalls since the start.
   [[nodiscard]] int64_t stalled_ms() const { return stalled_ms_; }
   // Returns the number of stalls that lasted a second or more.
@@ -67,6 +69,7 @@ class Recorder {
   LoadMeter::Traffic minute_traffic_;  // at its beginning
   admin::EarlierMetrics minute_before_;
   std::deque<Failures> earlier_failures_;  // Each is of one minute, and the oldest comes first.
+  admin::WriterRates writers_;
   std::string last_look_;
   Moment ticked_;
   std::optional<int64_t> ticked_cpu_us_;

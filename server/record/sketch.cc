@@ -14,7 +14,7 @@ size_t Sketch::place_of(std::string_view name, size_t hash) const {
   return place;
 }
 
-void Sketch::add(std::string_view name, uint64_t weight, int64_t tag) {
+void Sketch::add(std::string_view name, uint64_t weight, int64_t tag, std::string_view example) {
   if (weight == 0) return;
   total_ += weight;
   const size_t hash = std::hash<std::string_view>{}(name);
@@ -23,7 +23,7 @@ void Sketch::add(std::string_view name, uint64_t weight, int64_t tag) {
     place = static_cast<size_t>(std::ranges::min_element(counts_) - counts_.begin());
     hashes_[place] = hash;
     counters_[place].name = name;
-    counters_[place].told = counters_[place].lead = 0;
+    counters_[place].told = counters_[place].lead = counters_[place].example_weight = 0;
   } else if (place == hashes_.size()) {
     hashes_.push_back(hash);
     counts_.push_back(0);
@@ -32,6 +32,10 @@ void Sketch::add(std::string_view name, uint64_t weight, int64_t tag) {
   counts_[place] += weight;
   Counter& counter = counters_[place];
   counter.told += weight;
+  if (weight > counter.example_weight) {
+    counter.example = example;
+    counter.example_weight = weight;
+  }
   if (tag == counter.tag) {
     counter.lead += weight;
   } else if (weight > counter.lead) {
@@ -44,7 +48,9 @@ void Sketch::add(std::string_view name, uint64_t weight, int64_t tag) {
 
 Sketch& Sketch::operator+=(const Sketch& other) {
   const uint64_t total = total_ + other.total_;
-  for (const Counter& counter : other.counters_) add(counter.name, counter.told, counter.tag);
+  for (const Counter& counter : other.counters_) {
+    add(counter.name, counter.told, counter.tag, counter.example);
+  }
   total_ = total;
   return *this;
 }

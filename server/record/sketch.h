@@ -24,9 +24,12 @@ class Sketch {
     // That of more than half of `told`, if there is such a one (Boyer and Moore's vote).
     int64_t tag = 0;
     uint64_t lead = 0;
+    // This text came with the greatest single weight.
+    std::string example = {};
+    uint64_t example_weight = 0;
   };
 
-  void add(std::string_view name, uint64_t weight, int64_t tag = 0);
+  void add(std::string_view name, uint64_t weight, int64_t tag = 0, std::string_view example = {});
   Sketch& operator+=(const Sketch& other);
 
   // Null: nothing is known of it.

@@ -25,6 +25,20 @@ std::string_view failure_reason(ErrorCode error) {
 
 }  // namespace
 
+void Usage::Writes::add(uint64_t amount, int32_t its_op, std::string_view its_body) {
+  sum += amount;
+  if (amount <= largest) return;
+  largest = amount;
+  op = its_op;
+  body = its_body.substr(0, Failed::kBodyBytesMax);
+}
+
+void Usage::count_write(int32_t op, std::string_view body, bool has_failed) {
+  ++writes;
+  written_bytes.add(body.size(), op, body);
+  if (has_failed) failed_writes.add(1, op, body);
+}
+
 Usage::Failed& Usage::fail(std::string_view reason, int32_t op, std::string_view body) {
   const auto known = std::ranges::find(failed, reason, &Failed::reason);
   Failed& entry = known != failed.end() ? *known : failed.emplace_back(Failed{reason});
@@ -40,11 +54,18 @@ void Usage::note_error(OpCode op, std::string_view body, ErrorCode error) {
 }
 
 void Usage::note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply) {
+  MultiHeader result;
+  if (op == OpCode::kMulti && error == ErrorCode::kOk) {
+    JuteReader first(reply);
+    result.read(first);
+  }
+  const bool has_failed_part =
+      op == OpCode::kMulti && !result.done && result.type == static_cast<int32_t>(OpCode::kError);
+  count_write(static_cast<int32_t>(op), body, error != ErrorCode::kOk || has_failed_part);
   if (op != OpCode::kMulti || error != ErrorCode::kOk) return note_error(op, body, error);
   // A multi that has failed has an error code for each part, which is 0 before the one at fault.
   JuteReader results(reply);
   JuteReader parts(body);
-  MultiHeader result;
   for (result.read(results); results.ok() && !result.done; result.read(results)) {
     if (result.type != static_cast<int32_t>(OpCode::kError)) return;
     const std::optional<OpCode> part = next_part(op, parts);

@@ -60,6 +60,14 @@ struct Usage {
     std::string body = {};
     int64_t reply_bytes = 0;
   };
+  // A sum over writes, with the operation and the beginning of the largest one.
+  struct Writes {
+    uint64_t sum = 0;
+    uint64_t largest = 0;
+    int32_t op = 0;
+    std::string body = {};
+    void add(uint64_t amount, int32_t its_op, std::string_view its_body);
+  };
   static constexpr std::string_view kDenied = "noAuth";
   static constexpr std::string_view kLargeReply = "large_reply";
 
@@ -67,6 +75,9 @@ struct Usage {
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
   int64_t znodes = 0;  // by which its writes have made the tree grow
+  uint64_t writes = 0;
+  Writes written_bytes;
+  Writes failed_writes;  // This includes the errors that recipes expect.
   Peak slowest_us;
   Peak largest_bytes;
   std::vector<Failed> failed;
@@ -88,11 +99,13 @@ struct Usage {
     slowest_us.note(op, latency_us);
     largest_bytes.note(op, bytes);
   }
+  void count_write(int32_t op, std::string_view body, bool has_failed);
   Failed& fail(std::string_view reason, int32_t op = 0, std::string_view body = {});
   // Each of these ignores the errors that recipes expect, such as NoNode and BadVersion.
   void note_error(OpCode op, std::string_view body, ErrorCode error);
-  void note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply);
   void note_etcd_status(int32_t op, std::string_view body, int32_t code);
+  // Calls `count_write`, and `note_error` for the write or for the part of a multi that has failed.
+  void note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply);
 };
 
 // Sums over all connections since start, or since `reset`.

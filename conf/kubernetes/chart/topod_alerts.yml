@@ -475,14 +475,15 @@ groups:
 
       - alert: TopodSessionLeak
         # One address has half of all connections, and twice as many as a day earlier. Without that
-        # history, the number must still grow minutes after a start. The alert then lasts until it falls.
+        # history, the number must still grow minutes after a start. The alert then lasts while it grows.
         expr: >
           sum by (ensemble, address) (topod_client_connections{address!="other"}) >= 200
           and 2 * sum by (ensemble, address) (topod_client_connections) >= on (ensemble) group_left sum by (ensemble) (topod_client_connections)
           and on (ensemble, address) (
             sum by (ensemble, address) (topod_client_connections) >= 2 * (max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
             or (sum by (ensemble, address) (topod_client_connections) > 1.2 * max_over_time(sum by (ensemble, address) (topod_client_connections)[10m:15s] offset 2m)
-              or on (ensemble, address) ALERTS{alertname="TopodSessionLeak",alertstate="firing"})
+              or sum by (ensemble, address) (topod_client_connections) > max_over_time(sum by (ensemble, address) (topod_client_connections)[10m:15s] offset 2m)
+                and on (ensemble, address) ALERTS{alertname="TopodSessionLeak",alertstate="firing"})
               unless on (ensemble, address) max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
         for: 3m
         labels: {severity: ticket}
@@ -492,28 +493,22 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionleak
 
       - alert: TopodWriteLoop
-        expr: max by (ensemble, address) (rate(topod_client_received_bytes_total{address!="other"}[2m])) > 1 * 2^20
-        for: 210s
+        # The rates of this alert and the next are those of the last minute that has ended.
+        expr: max by (ensemble, client) (topod_client_written_bytes_per_second) > 1 * 2^20
+        for: 150s
         labels: {severity: ticket}
         annotations:
-          summary: The client {{ $labels.address }} keeps sending {{ $value | humanize1024 }}B a second to {{ $labels.ensemble }}.
-          action: Run topoctl doctor for its login and the path, and look for a write loop in that client.
+          summary: The client {{ $labels.client }} keeps writing {{ $value | humanize1024 }}B a second to {{ $labels.ensemble }}.
+          action: Run topoctl doctor for the path, and look for a write loop in that client.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodwriteloop
 
       - alert: TopodRetryLoop
-        # Errors are not counted by client, so every request of another client is assumed to have
-        # failed. The remaining errors must be most of this client's requests.
-        expr: >
-          max by (ensemble, address) (
-            (rate(topod_client_requests_total{address!="other"}[2m]) - on (ensemble, instance) group_left ()
-              (sum by (ensemble, instance) (rate(topod_client_requests_total[2m]))
-                - sum by (ensemble, instance) (rate(topod_request_errors_total{operation=~"create.*|setData|multi"}[2m]))))
-            > rate(topod_client_requests_total[2m]) / 2) > 100
-        for: 210s
+        expr: max by (ensemble, client) (topod_client_failed_writes_per_second) > 100
+        for: 150s
         labels: {severity: ticket}
         annotations:
-          summary: The client {{ $labels.address }} of {{ $labels.ensemble }} keeps sending at least {{ $value | printf "%.0f" }} writes a second that fail.
-          action: Run topoctl doctor for its login and the path, and look for a retry loop without a pause in that client.
+          summary: The client {{ $labels.client }} of {{ $labels.ensemble }} keeps sending {{ $value | printf "%.0f" }} writes a second that fail.
+          action: Run topoctl doctor for the path, and look for a retry loop without a pause in that client.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodretryloop
 
       - alert: TopodForeignServer

@@ -304,6 +304,10 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
   Usage& usage = connection.usage;
   usage.slowest_us.note(usage_op_of(call.method), took_us);
   usage.znodes += growth_by(effects);
+  // A transaction whose comparison fails has no error, but changes nothing.
+  usage.count_write(
+      usage_op_of(call.method), entry.etcd_write().body(),
+      effects.etcd_code != 0 || (op == state::EtcdWrite::kTxn && effects.events.empty()));
   usage.note_etcd_status(usage_op_of(call.method), entry.etcd_write().body(), effects.etcd_code);
   if (is_queued) {
     locks_.queued(stream, entry.etcd_write(), effects.body, now_);

@@ -107,10 +107,12 @@ tests:
           - {labels: '{alertname="TopodRepeatedStalls",ensemble="thrice"}', value: 1}
 
   # Sessions that keep growing are a leak, also once the growth is small in comparison. Those of a
-  # start, those that move during a restart of a member, and a small share of all are not.
+  # start, those that move during a restart of a member, and a small share of all are not. The alert
+  # for a slow rollout ends with it.
   - interval: 10s
     input_series:
       - {series: 'topod_client_connections{ensemble="leaks",instance="a",address="10.0.0.1"}', values: '0+10x180'}
+      - {series: 'topod_client_connections{ensemble="rollout",instance="a",address="10.0.0.1"}', values: '150+10x45 600x135'}
       - {series: 'topod_client_connections{ensemble="starts",instance="a",address="10.0.0.1"}', values: '0x30 0+100x5 500x150'}
       - {series: 'topod_client_connections{ensemble="moves",instance="a",address="10.0.0.1"}', values: '150x60 300x30 150x90'}
       - {series: 'topod_client_connections{ensemble="moves",instance="b",address="10.0.0.1"}', values: '150x55 stale _x34 150x90'}
@@ -121,25 +123,21 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
+          - {labels: '{alertname="TopodSessionLeak",ensemble="rollout"}', value: 1}
       - expr: max by (alertname, ensemble) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
 
-  # Client loops: an import of a minute, the errors of many clients and failed reads are none.
+  # Client loops: an import that touches two minutes is none, nor are several clients of a machine.
   - interval: 10s
     input_series:
-      - {series: 'topod_client_received_bytes_total{ensemble="writes",address="10.0.0.1"}', values: '0+20000000x60'}
-      - {series: 'topod_client_received_bytes_total{ensemble="imports",address="10.0.0.1"}', values: '0x12 0+500000000x6 3000000000x42'}
-      - {series: 'topod_client_requests_total{ensemble="retries",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
-      - {series: 'topod_client_requests_total{ensemble="retries",instance="a",address="10.0.0.2"}', values: '0+500x60'}
-      - {series: 'topod_request_errors_total{ensemble="retries",instance="a",operation="create"}', values: '0+5000x60'}
-      - {series: 'topod_client_requests_total{ensemble="contended",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
-      - {series: 'topod_client_requests_total{ensemble="contended",instance="a",address="10.0.0.2"}', values: '0+5000x60'}
-      - {series: 'topod_request_errors_total{ensemble="contended",instance="a",operation="setData"}', values: '0+6000x60'}
-      - {series: 'topod_client_requests_total{ensemble="polls",instance="a",address="10.0.0.1"}', values: '0+5000x60'}
-      - {series: 'topod_request_errors_total{ensemble="polls",instance="a",operation="exists"}', values: '0+5000x60'}
-      - {series: 'topod_request_errors_total{ensemble="polls",instance="a",operation="create"}', values: '0+0x60'}
+      - {series: 'topod_client_written_bytes_per_second{ensemble="writes",client="10.0.0.1 digest:a"}', values: '2000000x60'}
+      - {series: 'topod_client_written_bytes_per_second{ensemble="imports",client="10.0.0.1"}', values: '_x12 25000000x11 stale'}
+      - {series: 'topod_client_written_bytes_per_second{ensemble="shared",client="10.0.0.1 digest:a"}', values: '600000x60'}
+      - {series: 'topod_client_written_bytes_per_second{ensemble="shared",client="10.0.0.1 digest:b"}', values: '600000x60'}
+      - {series: 'topod_client_failed_writes_per_second{ensemble="retries",client="10.0.0.1"}', values: '150x60'}
+      - {series: 'topod_client_failed_writes_per_second{ensemble="pauses",client="10.0.0.1"}', values: '10x60'}
     promql_expr_test:
       - expr: max by (alertname, ensemble) (max_over_time(ALERTS{alertstate="firing"}[10m]))
         eval_time: 10m

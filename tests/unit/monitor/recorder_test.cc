@@ -125,6 +125,47 @@ TEST_F(RecorderTest, EachRequestCountsOnceWhateverHappensToItsConnection) {
   EXPECT_FALSE(other.contains("sessions"));
 }
 
+TEST_F(RecorderTest, HeavyWritersAreRecordedWithTheirOwnPaths) {
+  const ConnectionId writer = connect("10.0.0.1");
+  const ConnectionId retrier = connect("10.0.0.2");
+  const ConnectionId healthy = connect("10.0.0.3");
+  driver_.create(writer, 1, "/state");
+  for (int xid = 2; xid < 122; ++xid) {
+    driver_.exists(writer, xid, "/other");
+    driver_.exists(writer, xid, "/other");
+    driver_.set_data(writer, xid, "/state", std::string(10'000, 'x'));
+    driver_.create(retrier, xid, "/missing/child");
+    driver_.create(healthy, xid, fmt::format("/job{}/child", xid));
+    driver_.create(healthy, xid, fmt::format("/job{}", xid));
+    driver_.flush();
+  }
+  EXPECT_THAT(recorder_.writers().bytes, testing::IsEmpty());
+  pass(60'000);
+  const Json writers = with("writers").at(0)["writers"];
+  ASSERT_EQ(writers.size(), 2U);
+  EXPECT_EQ(
+      writers[0],
+      (Json{{"who", "10.0.0.2"}, {"failed", 120}, {"op", "create"}, {"path", "/missing/child"}}));
+  EXPECT_EQ(writers[1]["who"], "10.0.0.1");
+  EXPECT_EQ(writers[1]["op"], "setData");
+  EXPECT_EQ(writers[1]["path"], "/state");
+  EXPECT_NEAR(recorder_.writers().bytes.at("10.0.0.1"), 20'000, 100);
+  EXPECT_THAT(recorder_.writers().failed, testing::ElementsAre(testing::Pair("10.0.0.2", 2)));
+  pass(60'000);
+  EXPECT_THAT(recorder_.writers().failed, testing::IsEmpty());
+}
+
+TEST_F(RecorderTest, AClientsNameHasNoSecretAndShowsWhereItIsCut) {
+  const ConnectionId bare = connect("10.0.0.1");
+  const ConnectionId lengthy = connect("10.0.0.2");
+  driver_.authenticate(bare, 1, "digest", "token");
+  driver_.authenticate(lengthy, 1, "digest", std::string(200, 'a') + ":password");
+  pass(5'000);
+  const Json look = with("look").at(0);
+  EXPECT_FALSE(client_in(look, "10.0.0.1 digest").empty()) << look;
+  EXPECT_THAT(look.dump(), testing::HasSubstr("aaa...\""));
+}
+
 TEST_F(RecorderTest, WhoClosesHisSessionHasNotLeftIt) {
   const ConnectionId id = connect("10.0.0.1");
   driver_.request(id, 1, OpCode::kCloseSession);

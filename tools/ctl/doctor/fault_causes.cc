@@ -434,7 +434,7 @@ constexpr CauseRow kRows[] = {
     {kClientSessions,
      own_id("client.sessions", "each session uses memory on every member, and a connection"),
      kWarning, "the client held {held} of {all} sessions, up from {before}",
-     "check the client for a session leak: `topoctl four cons` lists its connections",
+     "check the client for a session leak: `topoctl sessions` lists its sessions",
      CauseSet(kConnectionsRefused, kFilesShort, kSessionsLeft)},
     {kClientNew, own_id("client.new", "each new session costs a replicated write"), kWarning,
      "the client opened {perSecond} sessions a second", "make the client reuse one session",
@@ -451,13 +451,13 @@ constexpr CauseRow kRows[] = {
      "find its owner with `topoctl top`, or rate-limit it with maxRequestsPerSecondPerAddress",
      CauseSet(kRequestsSlow)},
     {kClientRequestsBytes, same_id(kClientRequests), kWarning,
-     "the client keeps writing {writtenBytes} a second, mostly with {mostly}, and most bytes go "
-     "to {path}",
+     "the client keeps writing {writtenBytes} a second, mostly with {mostly}, for example to "
+     "{path}",
      "look for a write loop in that client. To see its writes: topoctl history -r {$path}",
      CauseSet(kRequestsSlow, kHistoryShort)},
     {kClientRequestsFailing, same_id(kClientRequests), kWarning,
-     "the client keeps sending {perSecond} requests a second, mostly {mostly}, and most of them "
-     "fail; the busiest path is {path}",
+     "the client keeps sending {perSecond} writes a second that fail, mostly {mostly}, for example "
+     "on {path}",
      "look for a retry loop without a pause in that client", CauseSet(kRequestsSlow)},
     {kClientRequestsBorne, same_id(kClientRequests), kNote,
      "the client sent {perSecond} requests a second, mostly {mostly}: {percent} % of all requests "

@@ -118,7 +118,6 @@ Minute minute_of(Json line) {
   minute.data_bytes = count_in(line, "dataBytes");
   minute.no_leader_ms = count_in(line, "noLeaderMs");
   minute.requests = count_in(line, "requests");
-  minute.errors = count_in(line, "errors");
   minute.reads = durations_in(line, "read");
   minute.writes = durations_in(line, "write");
   minute.flushes = durations_in(line, "flush");
@@ -150,10 +149,13 @@ Minute minute_of(Json line) {
   for (const Json& client : list_in(line, "clients")) {
     if (field(client, "who").is_string()) minute.clients.push_back(client_of(client));
   }
+  for (const Json& one : list_in(line, "writers")) {
+    minute.writers.push_back({word_in(one, "who"), count_in(one, "bytes"), count_in(one, "failed"),
+                              word_in(one, "op"), word_in(one, "path")});
+  }
   for (const Json& path : list_in(line, "paths")) {
     if (!field(path, "path").is_string()) continue;
-    minute.paths.push_back(
-        {word_in(path, "path"), count_in(path, "requests"), count_in(path, "bytes")});
+    minute.paths.push_back({word_in(path, "path"), count_in(path, "requests")});
   }
   minute.json = std::move(line);
   return minute;

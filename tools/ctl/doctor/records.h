@@ -40,10 +40,18 @@ struct ClientUse {
   int64_t locks = 0;
 };
 
+// One of the clients that wrote the most bytes, or had the most failed writes.
+struct Writer {
+  std::string who;
+  int64_t bytes = 0;
+  int64_t failed = 0;
+  std::string operation;
+  std::string path;  // It is that of one of the writes.
+};
+
 struct PathUse {
   std::string path;
   int64_t requests = 0;
-  int64_t bytes = 0;
 };
 
 // Refused handshakes or requests of one kind, from one source.
@@ -91,7 +99,6 @@ struct Minute {
   // Over it.
   int64_t no_leader_ms = 0;
   int64_t requests = 0;
-  int64_t errors = 0;
   Durations reads;
   Durations writes;
   Durations flushes;
@@ -109,6 +116,7 @@ struct Minute {
   std::vector<ClientFailure> failures;     // the most frequent first
   int64_t busy_percent = 0;
   std::vector<ClientUse> clients;
+  std::vector<Writer> writers;
   std::vector<PathUse> paths;
   Json json;  // the whole line, with "t" by our clock
 

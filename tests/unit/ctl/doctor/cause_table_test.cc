@@ -172,8 +172,8 @@ TEST(CauseTable, TheAlertsHaveTheThresholdsOfDoctor) {
   expect("TopodWriteLoop", ") > {} * 2^20", kWrittenBytesPerSecond / (1 << 20));
   expect("TopodRetryLoop", ") > {} ", +kFailedWritesPerSecond);
   for (const char* alert : {"TopodWriteLoop", "TopodRetryLoop"}) {
-    // A rate stays high for the two minutes of its window.
-    expect(alert, "for: {}s ", 120 + kLongWritingMs / 1'000);
+    // The rate of a minute is reported during the next one.
+    expect(alert, "for: {}s ", 60 + kLongWritingMs / 1'000);
   }
   expect("TopodFollowerLags", "lag_seconds > {} ", limits::kMemberLagMs / 1'000);
   expect("TopodDiskLow", "size_bytes < {} ", share(kLowDiskPercent));

@@ -152,31 +152,33 @@ TEST(Causes, ExpiriesAreAWarningWhileTheyGoOn) {
   EXPECT_THAT(with(3), ElementsAre("sessions.left"));
 }
 
-TEST(Causes, AClientThatKeepsWritingMegabytesIsNamedWithItsPath) {
-  const auto with = [](const char* mostly, int64_t minutes) {
+TEST(Causes, EachClientThatKeepsWritingMegabytesIsNamedWithItsOwnPath) {
+  const auto with = [](int64_t bytes, int64_t minutes) {
     return as_of_now(judged(9, [&](int64_t ago) {
       if (ago > minutes) return Json::object();
-      return Json{{"clients", {{{"who", "a"}, {"mostly", mostly}, {"bytes", 200'000'000}}}},
-                  {"paths", {{{"path", "/config"}, {"bytes", 9}}}}};
+      const auto writer = [&](const std::string& who) {
+        return Json{{"who", who}, {"bytes", bytes}, {"op", "setData"}, {"path", "/" + who}};
+      };
+      return Json{{"writers", {writer("a"), writer("b")}}};
     }));
   };
-  EXPECT_THAT(troubles(with("setData", 1)), IsEmpty());
-  EXPECT_THAT(troubles(with("getData", 2)), IsEmpty());
-  const auto found = with("setData", 2);
-  ASSERT_THAT(troubles(found), ElementsAre("client.requests"));
-  EXPECT_THAT(found[0].what, testing::EndsWith("/config"));
+  EXPECT_THAT(troubles(with(200'000'000, 1)), IsEmpty());
+  EXPECT_THAT(troubles(with(2'000'000, 2)), IsEmpty());
+  const auto found = with(200'000'000, 2);
+  ASSERT_THAT(troubles(found), ElementsAre("client.requests", "client.requests"));
+  EXPECT_THAT(found[0].what, testing::EndsWith("/a"));
+  EXPECT_THAT(found[1].what, testing::EndsWith("/b"));
 }
 
-TEST(Causes, ARetryLoopIsNamedIfMostOfItsWritesFail) {
-  const auto with = [](int64_t errors) {
+TEST(Causes, ARetryLoopIsNamedBesideBusierClients) {
+  const auto with = [](int64_t failed) {
     return troubles(as_of_now(judged(3, [&](int64_t) {
-      return Json{{"requests", 22'000},
-                  {"errors", errors},
-                  {"clients", {{{"who", "a"}, {"mostly", "create"}, {"requests", 20'000}}}}};
+      return Json{{"requests", 50'000},
+                  {"writers", {{{"who", "a"}, {"op", "delete"}, {"failed", failed}}}}};
     })));
   };
-  EXPECT_THAT(with(20'000), ElementsAre("client.requests"));
-  EXPECT_THAT(with(2'000), testing::Not(testing::Contains("client.requests")));
+  EXPECT_THAT(with(10'000), ElementsAre("client.requests"));
+  EXPECT_THAT(with(400), IsEmpty());
 }
 
 TEST(Causes, AServerThatKeepsStallingIsAWarningUntilItStops) {

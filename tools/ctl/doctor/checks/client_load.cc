@@ -125,7 +125,8 @@ class ClientLoad {
     for (const Record& record : records_) {
       for (const Minute& minute : record.minutes) check_requests(record, minute, false);
       if (record.look) check_requests(record, *record.look, true);
-      check_writers(record);
+      check_writers(record, Cause::kClientRequestsFailing, &Writer::failed, kFailedWritesPerSecond);
+      check_writers(record, Cause::kClientRequestsBytes, &Writer::bytes, kWrittenBytesPerSecond);
     }
   }
 
@@ -299,43 +300,29 @@ class ClientLoad {
     }
   }
 
-  // The record has only the total of errors, so every request of another client is assumed to have
-  // failed. The remaining errors are certainly those of `client`.
-  static bool keeps_failing(const Minute& minute, const ClientUse& client) {
-    const int64_t own_errors = minute.errors - (minute.requests - client.requests);
-    return static_cast<double>(own_errors) > kFailedWritesPerSecond * minute.seconds() &&
-           2 * own_errors > client.requests;
-  }
-
-  void check_writers(const Record& record) {
-    const auto heavy_writer = [](const Minute& minute) {
-      const auto found = std::ranges::find_if(minute.clients, [&](const ClientUse& one) {
-        const bool writes = one.mostly == "setData" || one.mostly == "multi" ||
-                            one.mostly.starts_with("create") || one.mostly == "Put";
-        return writes &&
-               (static_cast<double>(one.bytes) > kWrittenBytesPerSecond * minute.seconds() ||
-                keeps_failing(minute, one));
-      });
-      return found == minute.clients.end() ? nullptr : &*found;
+  void check_writers(const Record& record, Cause cause, int64_t Writer::* measure, double limit) {
+    const auto rate = [&](const Minute& minute, const Writer& writer) {
+      return static_cast<double>(writer.*measure) / minute.seconds();
     };
-    std::optional<int64_t> since_ms;
+    std::map<std::string, int64_t> since_ms;  // These clients were over the limit a minute earlier.
     for (const Minute& minute : record.minutes) {
-      const ClientUse* writer = heavy_writer(minute);
-      since_ms =
-          writer == nullptr ? std::nullopt : std::optional(since_ms.value_or(minute.from_ms));
-      if (!since_ms || minute.to_ms - *since_ms < kLongWritingMs) continue;
-      const bool fails = keeps_failing(minute, *writer);
-      const auto path =
-          std::ranges::max_element(minute.paths, {}, fails ? &PathUse::requests : &PathUse::bytes);
-      const Minute* look = record.look_after(minute);
-      add_client(
-          fails ? Cause::kClientRequestsFailing : Cause::kClientRequestsBytes, writer->who,
-          *since_ms, minute.to_ms,
-          {{"writtenBytes", std::llround(static_cast<double>(writer->bytes) / minute.seconds())},
-           {"perSecond", std::llround(static_cast<double>(writer->requests) / minute.seconds())},
-           {"mostly", writer->mostly},
-           {"path", path == minute.paths.end() ? "/" : path->path}})
-          .is_over = look == nullptr || heavy_writer(*look) == nullptr;
+      auto before = std::exchange(since_ms, {});
+      for (const Writer& writer : minute.writers) {
+        if (rate(minute, writer) <= limit) continue;
+        const int64_t from_ms = before.try_emplace(writer.who, minute.from_ms).first->second;
+        since_ms[writer.who] = from_ms;
+        if (minute.to_ms - from_ms < kLongWritingMs) continue;
+        const Minute* look = record.look_after(minute);
+        add_client(
+            cause, writer.who, from_ms, minute.to_ms,
+            {{writer.bytes > 0 ? "writtenBytes" : "perSecond", std::llround(rate(minute, writer))},
+             {"mostly", writer.operation},
+             {"path", writer.path.empty() ? "/" : writer.path}})
+            .is_over =
+            look == nullptr || std::ranges::none_of(look->writers, [&](const Writer& one) {
+              return one.who == writer.who && rate(*look, one) > limit;
+            });
+      }
     }
   }
 
