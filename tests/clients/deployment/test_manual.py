@@ -44,12 +44,20 @@ class SiteCase(unittest.TestCase):
     def issue(self, name, *options):
         self.run_script('ssh g1 topoctl client "$@" --out $1; scp -r g1:$1 .', name, *options)
 
+    def refusals(self, name):
+        """The errors of the members that do not answer a new connection with this client's files."""
+        lines = self.run_script(
+            'for host in "${@:2}"; do error=$(topoctl --servers $host --tls-ca $1/ca.pem --tls-cert '
+            '$1/$1.pem four ruok 2>&1) || echo $host: $error; done', name, *MEMBERS).out
+        return dict(line.split(':', 1) for line in lines.splitlines())
+
     def accepting(self, name):
-        """The members that answer a new connection with this client's files."""
-        return set(self.run_script(
-            'for host in "${@:2}"; do topoctl --servers $host --tls-ca $1/ca.pem --tls-cert '
-            '$1/$1.pem four ruok &> /dev/null && echo $host; done; true', name, *MEMBERS
-        ).out.split())
+        return set(MEMBERS) - set(self.refusals(name))
+
+    def assert_all_accept(self, name, after=''):
+        for host, error in self.refusals(name).items():
+            log = self.run_script('ssh $1 tail -n 20 /var/log/topod', host, code=None).out
+            self.fail(f'{after}\n{host} does not accept {name}:{error}\n{log}')
 
 
 class Manual(SiteCase):
@@ -168,7 +176,7 @@ class Manual(SiteCase):
 
     def revoke_while_a_cell_is_down(self):
         self.issue('billing')
-        self.assertEqual(self.accepting('billing'), set(MEMBERS))
+        self.assert_all_accept('billing')
         self.systemctl('zone2', 'stop', 'topod')
         self.await_troubles({('zone2', 'cell.silent')})
         self.assertIn('zone2: b1:2181', self.run_script('topoctl status --cells', code=7).err)
@@ -213,7 +221,7 @@ class Manual(SiteCase):
         self.site.install('a1')
         self.run_script('ssh a2 topoctl invite --replace 1 | ssh a1 topoctl join a2')
         self.await_troubles(set())
-        self.assertEqual(self.accepting('vitess'), set(MEMBERS))
+        self.assert_all_accept('vitess')
         self.await_writes()
 
     def rotate_the_ca(self):
@@ -222,7 +230,7 @@ class Manual(SiteCase):
 
         def step(script):
             self.run_script(script)
-            self.assertEqual(self.accepting('vitess'), set(MEMBERS), script)
+            self.assert_all_accept('vitess', script)
             self.await_writes()
 
         def stopped(command, code=2):
@@ -242,7 +250,7 @@ class Manual(SiteCase):
         step(reissue)
         self.issue('vitess', '--ensure')
         self.issue('prometheus', '--ensure')
-        self.assertEqual(self.accepting('old'), set(MEMBERS))
+        self.assert_all_accept('old')
         self.assertRegex(stopped('g1 topoctl rekey --finish'),
                          r'from an old CA: .*prometheus at [\d.]+ \(\d+ to server \d of zone2\)')
         self.prometheus.kill()
