@@ -45,10 +45,10 @@ class SiteCase(unittest.TestCase):
         self.run_script('ssh g1 topoctl client "$@" --out $1; scp -r g1:$1 .', name, *options)
 
     def refusals(self, name):
-        """The errors of the members that do not answer a new connection with this client's files."""
+        """The errors of the members that answer no new connection with this client's files."""
         lines = self.run_script(
-            'for host in "${@:2}"; do error=$(topoctl --servers $host --tls-ca $1/ca.pem --tls-cert '
-            '$1/$1.pem four ruok 2>&1) || echo $host: $error; done', name, *MEMBERS).out
+            'for host in "${@:2}"; do error=$(topoctl --servers $host --tls-ca $1/ca.pem '
+            '--tls-cert $1/$1.pem four ruok 2>&1) || echo $host: $error; done', name, *MEMBERS).out
         return dict(line.split(':', 1) for line in lines.splitlines())
 
     def accepting(self, name):
