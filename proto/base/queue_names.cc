@@ -54,18 +54,18 @@ bool has_word(std::string_view text, std::initializer_list<std::string_view> wor
 
 QueueUse use_of_queue(std::string_view queue, std::string_view member) {
   // Vitess keeps the candidates of its elections in "elections/NAME/locks".
-  if (has_word(queue, {"election", "leader"})) return QueueUse::kElection;
+  if (has_word(queue, {"election", "leader"})) return QueueUse::kUnboundedWait;
   // `has_word` removes the final s of "mutexes".
   const bool says_lock = has_word(queue, {"lock", "mutex", "mutexe"});
   if (is_of_lock_recipe(member)) return says_lock ? QueueUse::kLock : QueueUse::kLockOrElection;
-  if (has_word(member, {"latch", "lease", "candidate"})) return QueueUse::kElection;
+  if (has_word(member, {"latch", "lease", "candidate"})) return QueueUse::kUnboundedWait;
   if (says_lock && !has_word(member, {"member", "instance", "block"})) return QueueUse::kLock;
   // ZooKeeper's own election recipe uses "n_", and Hive's locks "LOCK-SHARED-".
   const std::string_view prefix = before_sequence(member);
   const bool waits = prefix == "n_" || prefix.ends_with("-n_") ||
                      has_word(member, {"lock", "read", "write"}) ||
                      has_word(queue, {"elect", "master"});
-  return waits ? QueueUse::kElection : QueueUse::kGroup;
+  return waits ? QueueUse::kUnboundedWait : QueueUse::kGroup;
 }
 
 bool ends_in_sequence(std::string_view name) {

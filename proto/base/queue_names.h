@@ -9,7 +9,7 @@ namespace topod {
 
 enum class QueueUse : uint8_t {
   kGroup,           // The members, such as the instances of a service, do not wait for each other.
-  kElection,        // A member may wait for as long as all is well. This includes semaphores.
+  kUnboundedWait,   // A member may wait for as long as all is well, as in an election.
   kLockOrElection,  // The members have the names of a lock recipe, which elections use too.
   kLock,
 };
