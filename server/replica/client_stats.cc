@@ -23,6 +23,28 @@ std::string_view failure_reason(ErrorCode error) {
   }
 }
 
+struct Outcome {
+  OpCode op;
+  std::string_view body;
+  ErrorCode error;
+};
+
+// Returns the part that has failed, or else the whole multi. The reply to a failed multi has an
+// error code for each part, which is 0 before the one at fault.
+Outcome outcome_of_multi(std::string_view body, std::string_view reply) {
+  JuteReader results(reply);
+  JuteReader parts(body);
+  MultiHeader result;
+  for (result.read(results); results.ok() && !result.done; result.read(results)) {
+    if (result.type != static_cast<int32_t>(OpCode::kError)) break;
+    const std::optional<OpCode> part = next_part(OpCode::kMulti, parts);
+    const auto code = static_cast<ErrorCode>(results.read_int());
+    if (code != ErrorCode::kOk) return {part.value_or(OpCode::kMulti), parts.rest(), code};
+    if (part) read_operation(*part, parts, [](Operation, const auto&) { return true; });
+  }
+  return {OpCode::kMulti, body, ErrorCode::kOk};
+}
+
 }  // namespace
 
 void Usage::Writes::add(uint64_t amount, int32_t its_op, std::string_view its_body) {
@@ -54,25 +76,11 @@ void Usage::note_error(OpCode op, std::string_view body, ErrorCode error) {
 }
 
 void Usage::note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply) {
-  MultiHeader result;
-  if (op == OpCode::kMulti && error == ErrorCode::kOk) {
-    JuteReader first(reply);
-    result.read(first);
-  }
-  const bool has_failed_part =
-      op == OpCode::kMulti && !result.done && result.type == static_cast<int32_t>(OpCode::kError);
-  count_write(static_cast<int32_t>(op), body, error != ErrorCode::kOk || has_failed_part);
-  if (op != OpCode::kMulti || error != ErrorCode::kOk) return note_error(op, body, error);
-  // A multi that has failed has an error code for each part, which is 0 before the one at fault.
-  JuteReader results(reply);
-  JuteReader parts(body);
-  for (result.read(results); results.ok() && !result.done; result.read(results)) {
-    if (result.type != static_cast<int32_t>(OpCode::kError)) return;
-    const std::optional<OpCode> part = next_part(op, parts);
-    const auto code = static_cast<ErrorCode>(results.read_int());
-    if (code != ErrorCode::kOk) return note_error(part.value_or(op), parts.rest(), code);
-    if (part) read_operation(*part, parts, [](Operation, const auto&) { return true; });
-  }
+  const Outcome outcome = op == OpCode::kMulti && error == ErrorCode::kOk
+                              ? outcome_of_multi(body, reply)
+                              : Outcome{op, body, error};
+  count_write(static_cast<int32_t>(op), body, outcome.error != ErrorCode::kOk);
+  note_error(outcome.op, outcome.body, outcome.error);
 }
 
 void Usage::note_etcd_status(int32_t op, std::string_view body, int32_t code) {
