@@ -61,6 +61,24 @@ Queue queue_by_age(const std::string& path, std::vector<const Znode*> places) {
   return queue;
 }
 
+// Every lease of Curator's semaphore is held, except the newest one while its creator holds the
+// mutex beside the leases. `queues` is sorted by path.
+void grant_semaphore(Queue& queue, const std::vector<Queue>& queues) {
+  if (name_in(queue.path) != "leases" || queue.waiters.empty() ||
+      !name_in(queue.waiters.back().path).contains("-lease-")) {
+    return;
+  }
+  const std::string mutex_path = join_path(parent_of(queue.path), "locks");
+  const auto mutex = std::ranges::lower_bound(queues, mutex_path, {}, &Queue::path);
+  const Contender& newest = queue.waiters.back();
+  const bool waits = mutex != queues.end() && mutex->path == mutex_path &&
+                     mutex->holders.front().session == newest.session &&
+                     mutex->holders.front().token < newest.token;
+  const auto held_end = queue.waiters.end() - (waits ? 1 : 0);
+  queue.holders.insert(queue.holders.end(), queue.waiters.begin(), held_end);
+  queue.waiters.erase(queue.waiters.begin(), held_end);
+}
+
 Json contender_json(const Contender& contender, const Owners& owners, int64_t now_ms) {
   Json json;
   json["path"] = contender.path;
@@ -140,8 +158,10 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
     }
     std::vector<std::string> names;
     for (const Znode* member : members) names.emplace_back(name_in(member->path));
-    const auto entries = client::contenders(std::move(names));
+    auto entries = client::contenders(std::move(names));
     if (entries.empty()) continue;
+    // The client library shares its locks only with the readers of Curator and kazoo.
+    for (client::QueueEntry& entry : entries) entry.is_reader = is_reader_name(entry.name);
     Queue queue = queue_at(path);
     for (const client::QueueEntry& entry : entries) {
       const auto found = std::find_if(members.begin(), members.end(), [&](const Znode* member) {
@@ -156,6 +176,7 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
     }
     queues.push_back(std::move(queue));
   }
+  for (Queue& queue : queues) grant_semaphore(queue, queues);
   return queues;
 }
 

@@ -67,6 +67,27 @@ TEST(Queues, MayBeSharedByReaders) {
   ASSERT_EQ(queues.size(), 1U);
   EXPECT_EQ(queues[0].holders.size(), 2U);
   EXPECT_EQ(queues[0].waiters.size(), 1U);
+  const auto of_zookeeper =
+      find_queues({contender("/q/read-0000000001", "", 1), contender("/q/read-0000000002", "", 2)});
+  EXPECT_EQ(of_zookeeper.at(0).holders.size(), 2U);
+}
+
+TEST(Queues, OfASemaphoreHaveAWaiterOnlyWhileItHoldsTheMutex) {
+  std::vector<Znode> znodes = {contender("/s/leases/_c_a-lease-0000000001", "", 1),
+                               contender("/s/leases/_c_b-lease-0000000002", "", 2),
+                               contender("/s/leases/_c_c-lease-0000000003", "", 4)};
+  EXPECT_EQ(find_queues(znodes).at(0).holders.size(), 3U);
+
+  // The same session has taken the mutex again, and has not created its next lease yet.
+  znodes.push_back(contender("/s/locks/_c_c-lock-0000000003", "", 4));
+  znodes.back().stat.czxid = 5;
+  EXPECT_EQ(find_queues(znodes).at(0).holders.size(), 3U);
+
+  znodes.back().stat.czxid = 3;
+  const Queue leases = find_queues(znodes).at(0);
+  EXPECT_EQ(leases.holders.size(), 2U);
+  ASSERT_EQ(leases.waiters.size(), 1U);
+  EXPECT_EQ(leases.waiters[0].session, 4);
 }
 
 TEST(Queues, OfServiceRegistrationsAreGroups) {
