@@ -279,6 +279,11 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   for (const LoadMetrics& load : view.by_address) {
     families.add(number(load.connections), {{"address", load.name}});
   }
+  families.family("topod_client_leases", MetricType::Gauge,
+                  "Leases that connected etcd clients keep alive, by address.");
+  for (const auto& [address, count] : view.leases_by_address) {
+    families.add(number(count), {{"address", address}});
+  }
   add_loads(view.by_path, "path", "path", families);
   add_lock_counts(view.locks, families);
   add_locks_now(view.locks, families);

@@ -98,6 +98,7 @@ struct MetricsView {
   uint64_t pauses = 0;     // These stalls lasted a second or more.
   TreeMetrics tree;
   std::vector<LoadMetrics> by_address;
+  std::map<std::string, uint64_t> leases_by_address;
   std::vector<LoadMetrics> by_path;
   std::map<std::string, NamespaceMetrics> by_namespace;
   std::vector<LockMetrics> locks;

@@ -28,7 +28,7 @@ Json json_of(const ClientUsage& client_usage, std::string_view who) {
     if (measure == ClientUsage::kRequests && counter->tag != 0) {
       client["mostly"] = name_of_op(counter->tag);
     }
-    if (measure == ClientUsage::kSessions && counter->told == 1) {
+    if (measure == ClientUsage::kSessions && counter->told == 1 && counter->tag != 0) {
       client["session"] = system::hex(counter->tag);
     }
   }

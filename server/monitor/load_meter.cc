@@ -40,6 +40,16 @@ void LoadMeter::closed(ConnectionId id) {
   places_.erase(found);
 }
 
+std::map<std::string, uint64_t> LoadMeter::by_address(
+    const std::map<ConnectionId, uint64_t>& counts) const {
+  std::map<std::string, uint64_t> sums;
+  for (const auto& [id, count] : counts) {
+    const auto found = places_.find(id);
+    if (found != places_.end()) sums[addresses_.slots()[found->second].name] += count;
+  }
+  return sums;
+}
+
 // From 0 to twice the mean; Marsaglia's xorshift is random enough.
 uint32_t LoadMeter::next_gap() {
   random_ ^= random_ << 13;

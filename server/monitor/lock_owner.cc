@@ -31,7 +31,7 @@ LockOwner owner_of_lock(const replica::Replica& replica, const LockTracker::Etcd
                      owner.idle_ms >= kDisconnectedIdleMaxMs;
   const auto& renewals = replica.etcd().renewals();
   if (const auto found = renewals.find(key.lease); found != renewals.end()) {
-    const auto& [connection, renewed_ms, user] = found->second;
+    const auto& [connection, renewed_ms, user, is_keep_alive] = found->second;
     owner.idle_ms = std::min(owner.idle_ms, now.monotonic_ms() - renewed_ms);
     if (replica.etcd().find(connection) != nullptr) owner.connection = connection;
   }

@@ -228,6 +228,11 @@ bool Meters::visit_next() {
   sketches[ClientUsage::kWatches].add(who_, connection == of_etcd
                                                 ? replica_.etcd().watches().count_of(visited_)
                                                 : replica_.clients().watches().count_of(visited_));
+  // A lease that is kept alive is a session. A lease that only lets keys expire is none.
+  const auto& kept_leases = replica_.etcd().kept_leases();
+  if (const auto leases = kept_leases.find(visited_); leases != kept_leases.end()) {
+    sketches[ClientUsage::kSessions].add(who_, leases->second);
+  }
   if (connection->phase != Connection::Phase::kLive) return true;
   sketches[ClientUsage::kSessions].add(who_, 1, connection->shown_session().value());
   sketches[ClientUsage::kLocks].add(who_, locks_.held_by(connection->session));

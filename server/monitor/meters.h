@@ -54,6 +54,10 @@ class Meters final : public loop::Observer {
   [[nodiscard]] ClientUsage end_look(int64_t now_us);
 
   [[nodiscard]] const LoadMeter& load() const { return load_; }
+  // Returns how many etcd leases each address keeps alive.
+  [[nodiscard]] std::map<std::string, uint64_t> kept_leases() const {
+    return load_.by_address(replica_.etcd().kept_leases());
+  }
   [[nodiscard]] const LockTracker& locks() const { return locks_; }
   // The paths of the oldest `count` Vitess locks that will not expire soon, and whether each seems
   // abandoned to this server.

@@ -60,6 +60,7 @@ admin::MetricsView MetricsSource::view() const {
                .checkpoint_pending_bytes = tree.pending_bytes()};
   const bool is_leader = view.stats.role == admin::Role::kStandalone || view.stats.leading;
   view.by_address = load_of(meters.load().addresses());
+  view.leases_by_address = meters.kept_leases();
   view.by_path = load_of(meters.load().prefixes());
   view.by_namespace = meters.load().traffic();
   view.a_minute_ago = recorder.a_minute_ago();

@@ -474,21 +474,25 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlargereplies
 
       - alert: TopodSessionLeak
-        # One address has half of all connections, and twice as many as a day earlier. Without that
-        # history, the number must still grow minutes after a start. The alert then lasts while it grows.
+        # One address has half of all connections and leases, and twice as many as a day earlier. Without
+        # that history, the number must still grow minutes after a start. The alert then lasts while it grows.
         expr: >
-          sum by (ensemble, address) (topod_client_connections{address!="other"}) >= 200
-          and 2 * sum by (ensemble, address) (topod_client_connections) >= on (ensemble) group_left sum by (ensemble) (topod_client_connections)
+          sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases",address!="other"}) >= 200
+          and 2 * sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})
+            >= on (ensemble) group_left sum by (ensemble) ({__name__=~"topod_client_connections|topod_client_leases"})
           and on (ensemble, address) (
-            sum by (ensemble, address) (topod_client_connections) >= 2 * (max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
-            or (sum by (ensemble, address) (topod_client_connections) > 1.2 * max_over_time(sum by (ensemble, address) (topod_client_connections)[10m:15s] offset 2m)
-              or sum by (ensemble, address) (topod_client_connections) > max_over_time(sum by (ensemble, address) (topod_client_connections)[10m:15s] offset 2m)
+            sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})
+              >= 2 * (max_over_time(sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})[1h:5m] offset 1d) > 0)
+            or (sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})
+                > 1.2 * max_over_time(sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})[10m:15s] offset 2m)
+              or sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})
+                > max_over_time(sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})[10m:15s] offset 2m)
                 and on (ensemble, address) ALERTS{alertname="TopodSessionLeak",alertstate="firing"})
-              unless on (ensemble, address) max_over_time(sum by (ensemble, address) (topod_client_connections)[1h:5m] offset 1d) > 0)
+              unless on (ensemble, address) max_over_time(sum by (ensemble, address) ({__name__=~"topod_client_connections|topod_client_leases"})[1h:5m] offset 1d) > 0)
         for: 3m
         labels: {severity: ticket}
         annotations:
-          summary: The client {{ $labels.address }} holds {{ $value }} connections to {{ $labels.ensemble }}, far more than before.
+          summary: The client {{ $labels.address }} holds {{ $value }} connections and leases in {{ $labels.ensemble }}, far more than before.
           action: Check that client for a session leak. topoctl sessions {{ $labels.address }} lists its sessions and logins.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionleak
 

@@ -146,6 +146,9 @@ class EtcdClients {
   [[nodiscard]] const std::map<SessionId, LeaseRenewal>& renewals() const {
     return reads_.renewals();
   }
+  [[nodiscard]] const std::map<ConnectionId, uint64_t>& kept_leases() const {
+    return reads_.kept_leases();
+  }
 
  private:
   // A request that has arrived before the ensemble can serve it.

@@ -99,14 +99,31 @@ void EtcdReads::release(const EtcdStream& stream, const EtcdCall& call) {
 
 void EtcdReads::applied(const state::Effects& effects) {
   cache_.clear();
-  if (effects.closed_session != SessionId{}) renewals_.erase(effects.closed_session);
+  if (effects.closed_session != SessionId{}) {
+    if (const auto ended = renewals_.extract(effects.closed_session)) uncount(ended.mapped());
+  }
   answer_observers();
 }
 
 void EtcdReads::state_replaced() {
   cache_.clear();
-  std::erase_if(renewals_,
-                [&](const auto& one) { return parts_.state.sessions.find(one.first) == nullptr; });
+  std::erase_if(renewals_, [&](const auto& one) {
+    const bool has_ended = parts_.state.sessions.find(one.first) == nullptr;
+    if (has_ended) uncount(one.second);
+    return has_ended;
+  });
+}
+
+void EtcdReads::note_renewal(SessionId lease, ConnectionId id, bool is_keep_alive) {
+  if (is_keep_alive) ++kept_leases_[id];
+  const LastUser user = calls_.connections.find(id)->user();
+  uncount(std::exchange(renewals_[lease], {id, now_.monotonic_ms(), user, is_keep_alive}));
+}
+
+void EtcdReads::uncount(const LeaseRenewal& renewal) {
+  if (renewal.is_keep_alive && --kept_leases_.at(renewal.connection) == 0) {
+    kept_leases_.erase(renewal.connection);
+  }
 }
 
 void EtcdReads::tick() {
@@ -421,7 +438,7 @@ void EtcdReads::keep_alive(const Read& read) {
   response.set_id(read.asked_lease.value());
   if (session != nullptr && state::is_lease(*session)) {
     response.set_ttl(state::lifetime_ms(*session) / 1000);
-    note_renewal(read.lease, read.stream.connection);
+    note_renewal(read.lease, read.stream.connection, /*is_keep_alive=*/true);
   }
   answers_.tell(read.stream, std::move(response));
   calls_.answered(read.stream);

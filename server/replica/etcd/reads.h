@@ -35,6 +35,7 @@ struct LeaseRenewal {
   ConnectionId connection;
   int64_t monotonic_ms = 0;
   LastUser user;
+  bool is_keep_alive = false;
 };
 
 class EtcdReads {
@@ -95,10 +96,10 @@ class EtcdReads {
   // Returns the heaviest read-only transaction since the last call.
   [[nodiscard]] HeaviestEntry take_heaviest_txn() { return std::exchange(heaviest_txn_, {}); }
   // Records that this connection has granted or renewed the lease now.
-  void note_renewal(SessionId lease, ConnectionId id) {
-    renewals_[lease] = {id, now_.monotonic_ms(), calls_.connections.find(id)->user()};
-  }
+  void note_renewal(SessionId lease, ConnectionId id, bool is_keep_alive);
   [[nodiscard]] const std::map<SessionId, LeaseRenewal>& renewals() const { return renewals_; }
+  // Returns how many leases each connection keeps alive. A connection may have closed since.
+  [[nodiscard]] const std::map<ConnectionId, uint64_t>& kept_leases() const { return kept_leases_; }
 
  private:
   struct Read {
@@ -120,6 +121,7 @@ class EtcdReads {
   void ask(uint64_t number, const std::vector<Read>& reads);
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
   void release_renewals();
+  void uncount(const LeaseRenewal& renewal);
   void execute_confirmed();
   // Executes a read, or queues it as a job.
   void execute(Read read);
@@ -158,6 +160,7 @@ class EtcdReads {
   std::optional<int64_t> rests_since_us_;
   uint64_t last_number_ = kEtcdNumbers;
   std::map<SessionId, LeaseRenewal> renewals_;
+  std::map<ConnectionId, uint64_t> kept_leases_;
   HeaviestEntry heaviest_txn_;
 };
 

@@ -299,7 +299,9 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
     return grant(stream, entry.etcd_write().body());
   }
   writes_us_.add(took_us);
-  if (effects.session != SessionId{}) reads_.note_renewal(effects.session, stream.connection);
+  if (effects.session != SessionId{}) {
+    reads_.note_renewal(effects.session, stream.connection, /*is_keep_alive=*/false);
+  }
   reserve_.charge(stream.connection);
   Usage& usage = connection.usage;
   usage.slowest_us.note(usage_op_of(call.method), took_us);

@@ -64,6 +64,32 @@ class JsonCall:
             self.connection.close()
 
 
+class LeaseClient:
+    """Uses leases through the JSON gateway, on one connection that stays open."""
+
+    def __init__(self, address):
+        self.connection = http.client.HTTPConnection(address, timeout=180)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.connection.close()
+
+    def ask(self, path, **request):
+        self.connection.request('POST', f'/v3/lease/{path}', json.dumps(request))
+        return json.load(self.connection.getresponse())
+
+    def grant(self):
+        return self.ask('grant', TTL=600)['ID']
+
+    def keep_alive(self, lease):
+        self.ask('keepalive', ID=lease)
+
+    def revoke(self, lease):
+        self.ask('revoke', ID=lease)
+
+
 def keys_by_age(address, prefix):
     """The keys with this prefix, oldest first."""
     done = etcdctl(address, 'get', '--prefix', '--keys-only', '--sort-by=CREATE', prefix,

@@ -112,6 +112,8 @@ tests:
   - interval: 10s
     input_series:
       - {series: 'topod_client_connections{ensemble="leaks",instance="a",address="10.0.0.1"}', values: '0+10x180'}
+      - {series: 'topod_client_connections{ensemble="leases",instance="a",address="10.0.0.1"}', values: '1x180'}
+      - {series: 'topod_client_leases{ensemble="leases",instance="a",address="10.0.0.1"}', values: '0+10x180'}
       - {series: 'topod_client_connections{ensemble="rollout",instance="a",address="10.0.0.1"}', values: '150+10x45 600x135'}
       - {series: 'topod_client_connections{ensemble="starts",instance="a",address="10.0.0.1"}', values: '0x30 0+100x5 500x150'}
       - {series: 'topod_client_connections{ensemble="moves",instance="a",address="10.0.0.1"}', values: '150x60 300x30 150x90'}
@@ -123,11 +125,13 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
+          - {labels: '{alertname="TopodSessionLeak",ensemble="leases"}', value: 1}
           - {labels: '{alertname="TopodSessionLeak",ensemble="rollout"}', value: 1}
       - expr: max by (alertname, ensemble) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="TopodSessionLeak",ensemble="leaks"}', value: 1}
+          - {labels: '{alertname="TopodSessionLeak",ensemble="leases"}', value: 1}
 
   # Client loops: an import that touches two minutes is none, nor are several clients of a machine.
   - interval: 10s

@@ -20,7 +20,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
-from etcd.serving import etcdctl  # noqa: E402 (the path must be set first)
+from etcd.serving import LeaseClient, etcdctl  # noqa: E402 (the path must be set first)
 from harness import records  # noqa: E402
 from harness.awaiting import await_that  # noqa: E402
 from harness.codes import Flags  # noqa: E402
@@ -174,6 +174,24 @@ def use(server: Server) -> None:
     etcdctl(server.address, 'get', '/')
 
 
+def of_heavy_client(server: Server, metrics_port: int) -> set[str]:
+    """Returns the metrics once a minute with large and failing writes has ended."""
+    wanted = {'metric topod_client_written_bytes_per_second',
+              'metric topod_client_failed_writes_per_second'}
+    with WireClient(server, timeout_ms=60_000) as client, LeaseClient(server.address) as etcd:
+        etcd.keep_alive(etcd.grant())
+        path = client.create('/heavy')
+
+        def names_after_writes() -> set[str]:
+            client.set_data(path, bytes(600_000))
+            for _ in range(100):
+                client.exchange(records.delete('/missing'))
+            names = of_metrics(metrics_port)
+            return names if wanted <= names else set()
+
+        return await_that(names_after_writes, 'the writes are counted', poll_s=1)
+
+
 def of_servers() -> set[str]:
     """Of a single server, a leader and a follower."""
     ports = free_ports(8)
@@ -195,7 +213,7 @@ def of_servers() -> set[str]:
         for server in (single, leader, ensemble.others(leader)[0]):
             use(server)
             names |= of_server(server, *ports_of[server])
-        return names
+        return names | of_heavy_client(single, ports_of[single][1])
     finally:
         single.close()
         ensemble.close()
