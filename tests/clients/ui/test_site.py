@@ -372,7 +372,13 @@ class WithoutVitess(PageCase, ToolCase):
             page.await_text('/billing/nightly/0a1b__lock__')
             self.assertRegex(page.text(), fr'{session}\s+\S+\s+digest:accountant')
             self.go(page, 'locks')
+            # A contender without a name is called by its login. Any other shows both.
+            page.await_that('document.querySelector("td.who")?.innerText'
+                            '.startsWith("digest:accountant")')
+            client.create('/billing/nightly/2c3d__lock__', b'worker-2',
+                          flags=Flags.EPHEMERAL_SEQUENTIAL)
             page.await_text('logged in as digest:accountant')
+            self.assertRegex(page.text(), r'worker-2\s*logged in as digest:accountant')
 
     def test_a_znode_is_created_once_and_inherits_the_acl(self):
         self.tool('put', '/app', '')
