@@ -46,7 +46,7 @@ class LoadMeter {
 
   // A slot's users are its open connections.
   [[nodiscard]] const BoundedLabels<Load>& addresses() const { return addresses_; }
-  // Sums counts of open connections by the name of their slot among the addresses.
+  // Sums per-connection counts by client address. Closed connections are left out.
   [[nodiscard]] std::map<std::string, uint64_t> by_address(
       const std::map<ConnectionId, uint64_t>& counts) const;
   [[nodiscard]] const BoundedLabels<Load>& prefixes() const { return prefixes_; }

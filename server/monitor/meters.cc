@@ -228,7 +228,7 @@ bool Meters::visit_next() {
   sketches[ClientUsage::kWatches].add(who_, connection == of_etcd
                                                 ? replica_.etcd().watches().count_of(visited_)
                                                 : replica_.clients().watches().count_of(visited_));
-  // A lease that is kept alive is a session. A lease that only lets keys expire is none.
+  // A lease counts as a session only after a keep-alive, because caches use leases as a key's TTL.
   const auto& kept_leases = replica_.etcd().kept_leases();
   if (const auto leases = kept_leases.find(visited_); leases != kept_leases.end()) {
     sketches[ClientUsage::kSessions].add(who_, leases->second);

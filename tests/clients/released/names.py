@@ -175,7 +175,7 @@ def use(server: Server) -> None:
 
 
 def of_heavy_client(server: Server, metrics_port: int) -> set[str]:
-    """Returns the metrics once a minute with large and failing writes has ended."""
+    """Returns the metrics of a client with a lease, large writes and failed writes."""
     wanted = {'metric topod_client_written_bytes_per_second',
               'metric topod_client_failed_writes_per_second'}
     with WireClient(server, timeout_ms=60_000) as client, LeaseClient(server.address) as etcd:

@@ -372,7 +372,7 @@ class WithoutVitess(PageCase, ToolCase):
             page.await_text('/billing/nightly/0a1b__lock__')
             self.assertRegex(page.text(), fr'{session}\s+\S+\s+digest:accountant')
             self.go(page, 'locks')
-            # A contender without a name is called by its login. Any other shows both.
+            # The page shows the login in place of a missing name, and otherwise beside the name.
             page.await_that('document.querySelector("td.who")?.innerText'
                             '.startsWith("digest:accountant")')
             client.create('/billing/nightly/2c3d__lock__', b'worker-2',

@@ -160,7 +160,7 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
     for (const Znode* member : members) names.emplace_back(name_in(member->path));
     auto entries = client::contenders(std::move(names));
     if (entries.empty()) continue;
-    // The client library shares its locks only with the readers of Curator and kazoo.
+    // The client library does not recognize the readers of ZooKeeper's own shared lock recipe.
     for (client::QueueEntry& entry : entries) entry.is_reader = is_reader_name(entry.name);
     Queue queue = queue_at(path);
     for (const client::QueueEntry& entry : entries) {
