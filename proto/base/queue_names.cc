@@ -80,6 +80,10 @@ bool is_reader_name(std::string_view name) {
          prefix.ends_with("__rlock__");
 }
 
+bool is_semaphore_lease(std::string_view directory, std::string_view name) {
+  return directory == "leases" && before_sequence(name).ends_with("-lease-");
+}
+
 bool ends_in_timestamp(std::string_view name, int64_t created_ms) {
   constexpr size_t kDigits = 13;
   constexpr int64_t kCloseMs = 86'400'000;

@@ -24,6 +24,11 @@ enum class QueueUse : uint8_t {
 // Returns whether the name is that of a shared lock in the recipe of ZooKeeper, Curator or kazoo.
 [[nodiscard]] bool is_reader_name(std::string_view name);
 
+// Returns whether a znode with this name, in a directory with the name `directory`, is a lease of
+// Curator's semaphore. A client creates a lease while it holds the mutex "locks" beside that
+// directory, and releases the mutex once the lease is granted.
+[[nodiscard]] bool is_semaphore_lease(std::string_view directory, std::string_view name);
+
 // Returns whether the name ends in a time, in milliseconds since 1970, that is close to the znode's
 // creation. HBase names its servers "HOST,PORT,START_TIME", for example.
 [[nodiscard]] bool ends_in_timestamp(std::string_view name, int64_t created_ms);

@@ -114,11 +114,19 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
   }
   parents_.emplace(id, directory);
   Contender contender;
-  contender.is_reader = is_reader_name(tree.name(slot));
+  contender.shares = is_reader_name(tree.name(slot));
   const state::NodeFields fields = tree.fields(slot);
   contender.created_ms = fields.ctime_ms;
   if (fields.kind == state::NodeKind::kEphemeral) {
     contender.session = SessionId(fields.owner_or_ttl_ms);
+  }
+  if (is_semaphore_lease(tree.name(tree.parent(slot)), tree.name(slot))) {
+    contender.shares = true;
+    Contender* const mutex = semaphore_mutex_holder(tree, tree.parent(slot));
+    if (mutex != nullptr && mutex->session == contender.session && !mutex->pending_lease) {
+      mutex->pending_lease = id;
+      contender.is_pending = true;
+    }
   }
   const state::Session* const owner = state.sessions.find(contender.session);
   if (owner == nullptr || state::is_lease(*owner)) etcd_keys_.insert(id);
@@ -155,6 +163,7 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);
   parents_.erase(id);
   etcd_keys_.erase(id);
+  if (contender.pending_lease) grant_lease(state.tree, *contender.pending_lease, now_us, counts);
   const auto next = queue.contenders.erase(it);
   if (queue.contenders.empty()) {
     labels_.release(queue.label);
@@ -164,8 +173,26 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   grant(queue, next, now_us, counts);
 }
 
-// Starting at `from`, marks contenders as holders: the first in the queue, and readers directly
-// behind holding readers.
+LockTracker::Contender* LockTracker::semaphore_mutex_holder(const state::Tree& tree,
+                                                            state::NodeSlot leases) {
+  const state::NodeSlot mutex = tree.child(tree.parent(leases), "locks");
+  if (mutex == state::kNoNode) return nullptr;
+  const auto queue = queues_.find(tree.id(mutex));
+  return queue == queues_.end() ? nullptr : &queue->second.contenders.begin()->second;
+}
+
+void LockTracker::grant_lease(const state::Tree& tree, NodeId lease, int64_t now_us, bool counts) {
+  // A lease that was deleted together with the mutex was never held.
+  const auto directory = parents_.find(lease);
+  if (directory == parents_.end() || tree.by_id(lease) == state::kNoNode) return;
+  Queue& queue = queues_.at(directory->second);
+  const auto it = queue.contenders.find(lease);
+  it->second.is_pending = false;
+  grant(queue, it, now_us, counts);
+}
+
+// Starting at `from`, marks contenders as holders: the first in the queue, and those that can share
+// the lock with the holder before them.
 void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
                         std::optional<int64_t> now_us, bool counts) {
   for (auto it = from; it != queue.contenders.end(); ++it) {
@@ -173,8 +200,8 @@ void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from
     if (contender.holds) return;  // those behind it were marked before
     if (it != queue.contenders.begin()) {
       const Contender& before = std::prev(it)->second;
-      const bool may_share = before.holds && before.is_reader && contender.is_reader;
-      if (!may_share) return;
+      const bool may_share = before.holds && before.shares && contender.shares;
+      if (!may_share || contender.is_pending) return;
     }
     contender.holds = true;
     ++held_[contender.session];

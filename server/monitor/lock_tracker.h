@@ -2,7 +2,8 @@
 // directories of sequential ephemeral znodes, in which the oldest znode holds the lock (for a
 // shared lock, all that are older than the first exclusive one). So every sequential ephemeral
 // znode counts as a contender, as does every znode that is named after its lease, as in etcd's
-// recipes. In the queue of a Vitess lock, every key counts, even a permanent one.
+// recipes. In the queue of a Vitess lock, every key counts, even a permanent one. All leases
+// of Curator's semaphore are held, except one whose client still holds the semaphore's mutex.
 //
 // The standbys of an election and the members of a group wait for as long as all is well, and some
 // elections use the names of a lock recipe. Current waits and holds are therefore reported only for
@@ -89,8 +90,10 @@ class LockTracker {
 
  private:
   struct Contender {
-    bool is_reader = false;
+    bool shares = false;      // The contender is a reader, or a lease of a semaphore.
+    bool is_pending = false;  // The client of this lease still holds the semaphore's mutex.
     bool holds = false;
+    std::optional<NodeId> pending_lease;  // The release of this mutex grants that lease.
     SessionId session;
     int64_t created_ms = 0;
     std::optional<int64_t> since_us;  // start of the wait or hold; none: before this server watched
@@ -110,6 +113,9 @@ class LockTracker {
                 bool counts);
   void gone(const state::State& state, const state::Changes& changes, NodeId id, bool counts,
             int64_t now_us);
+  // Returns the holder of the mutex beside a semaphore's directory of leases, or null.
+  [[nodiscard]] Contender* semaphore_mutex_holder(const state::Tree& tree, state::NodeSlot leases);
+  void grant_lease(const state::Tree& tree, NodeId lease, int64_t now_us, bool counts);
   void grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
              std::optional<int64_t> now_us, bool counts);
 

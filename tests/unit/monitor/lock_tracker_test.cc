@@ -118,7 +118,6 @@ TEST_F(LockTrackerTest, OnlyARealLockHasALongWaitOrHold) {
       {"/vitess/global/elections/vtorc/locks", "", false},
       {"/druid/coordinator/_COORDINATOR", "_c_0a1b-latch-", false},
       {"/locks/leader", "_c_0a1b-latch-", false},
-      {"/locks/semaphore/leases", "_c_0a1b-lease-", false},
       {"/app/selector", "_c_0a1b-lock-", false},
       {"/app/blocks", "0a1b__lock__", false},
       {"/solr/overseer_elect/election", "70-solr:8983_solr-n_", false},
@@ -260,6 +259,46 @@ TEST_F(LockTrackerTest, ReadersShareUntilTheFirstWriter) {
   leave(writer);  // gives up, and lets in the reader behind it
   EXPECT_EQ(present().holders, 2U);
   EXPECT_EQ(present().waiters, 0U);
+}
+
+TEST_F(LockTrackerTest, ALeaseOfASemaphoreIsHeldOnceItsClientReleasesTheMutex) {
+  const auto ask = [&] {
+    const std::string mutex = contend("_c_0a1b-lock-", "/l/pool/locks");
+    return std::pair(mutex, contend("_c_0a1b-lease-", "/l/pool/leases"));
+  };
+  const auto [first_mutex, first_lease] = ask();
+  leave(first_mutex);
+  leave(ask().first);
+  EXPECT_EQ(present().holders, 2U);
+  EXPECT_EQ(present().waiters, 0U);
+
+  const auto [third_mutex, third_lease] = ask();
+  now_us_ += kSecond;
+  EXPECT_EQ(present().holders, 3U);  // The mutex has a holder too.
+  EXPECT_EQ(present().waiters, 1U);
+  EXPECT_THAT(longest(10, 0), testing::IsEmpty());
+  watch_.restart(driver_.state, now_us_);
+  EXPECT_EQ(present().holders, 3U);
+  EXPECT_EQ(present().waiters, 1U);
+
+  leave(first_lease);
+  leave(third_mutex);
+  EXPECT_EQ(present().holders, 2U);
+  EXPECT_EQ(present().waiters, 0U);
+  leave(third_lease);
+  EXPECT_EQ(stats().given_up, 0U);
+}
+
+TEST_F(LockTrackerTest, ALeaseThatIsDeletedTogetherWithTheMutexWasNeverHeld) {
+  contend("_c_0a1b-lease-", "/l/pool/leases");
+  for (const bool is_mutex_first : {true, false}) {
+    const std::string mutex = contend("_c_0a1b-lock-", "/l/pool/locks");
+    const std::string lease = contend("_c_0a1b-lease-", "/l/pool/leases");
+    ASSERT_EQ(driver_.write(state::remove(is_mutex_first ? mutex : lease)), ErrorCode::kOk);
+    leave(is_mutex_first ? lease : mutex);
+  }
+  EXPECT_EQ(stats().given_up, 2U);
+  EXPECT_EQ(present().holders, 1U);
 }
 
 TEST_F(LockTrackerTest, ReadersAreKnownByTheNamesOfTheRecipes) {

@@ -64,8 +64,8 @@ Queue queue_by_age(const std::string& path, std::vector<const Znode*> places) {
 // Every lease of Curator's semaphore is held, except the newest one while its creator holds the
 // mutex beside the leases. `queues` is sorted by path.
 void grant_semaphore(Queue& queue, const std::vector<Queue>& queues) {
-  if (name_in(queue.path) != "leases" || queue.waiters.empty() ||
-      !name_in(queue.waiters.back().path).contains("-lease-")) {
+  if (queue.waiters.empty() ||
+      !is_semaphore_lease(name_in(queue.path), name_in(queue.waiters.back().path))) {
     return;
   }
   const std::string mutex_path = join_path(parent_of(queue.path), "locks");
