@@ -50,9 +50,17 @@ class Lifecycle(Case):
                 if not each['metadata']['name'].startswith('sh.helm')}
 
     def lose_all_volumes(self):
-        """Uses the command of the manual, for which no preStop hook may wait."""
-        self.cluster.kubectl('delete', 'pvc,pod', '-l',
+        """Uses the command of the manual, for which no preStop hook may wait.
+
+        kubectl's own wait never ends if an object is recreated under its name before the watch
+        begins (Kubernetes issue 135562).
+        """
+        old_pods = [self.cluster.pods[name] for name in PODS[:3]]
+        self.cluster.kubectl('delete', 'pvc,pod', '--wait=false', '-l',
                              f'app.kubernetes.io/name=topod,app.kubernetes.io/instance={NAME}')
+        self.cluster.await_that(
+            lambda: all(self.cluster.pods.get(pod.name) is not pod for pod in old_pods),
+            'the end of the old pods')
         self.assert_waiting(PODS[:3])
 
     def value_and_zxid(self):
