@@ -244,6 +244,24 @@ Record record_of(Lines lines) {
   return record;
 }
 
+// The clients of a killed server move to the others, whose minutes end later and count them too.
+// What the others count is therefore subtracted from the minute in which the server was killed.
+void subtract_moved(Minute& killed, const std::vector<Record>& records) {
+  for (const Record& record : records) {
+    const auto minute = std::ranges::partition_point(
+        record.minutes, [&](const Minute& one) { return one.to_ms <= killed.to_ms; });
+    if (minute == record.minutes.end() || minute->from_ms >= killed.to_ms) continue;
+    for (ClientUse& use : killed.clients) {
+      const auto moved = std::ranges::find(minute->clients, use.who, &ClientUse::who);
+      if (moved == minute->clients.end()) continue;
+      killed.watches -= std::min({killed.watches, use.watches, moved->watches});
+      for (const auto held : {&ClientUse::sessions, &ClientUse::watches, &ClientUse::locks}) {
+        use.*held -= std::min(use.*held, *moved.*held);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 double Minute::seconds() const {
@@ -298,6 +316,11 @@ std::vector<Record> read_records(std::string_view text) {
     }
   }
   finish();
+  for (Record& record : records) {
+    for (Minute& minute : record.minutes) {
+      if (minute.is_open && &minute != &record.minutes.back()) subtract_moved(minute, records);
+    }
+  }
   return records;
 }
 

@@ -55,6 +55,20 @@ TEST(Records, TimesAreMovedByTheClockAndByItsJumps) {
   EXPECT_EQ(record.minutes.at(1).json["t"], 70'000);
 }
 
+TEST(Records, WhatMovesFromAKilledServerIsCountedOnce) {
+  const auto records = read_records(line_of({"h:1", 1, 200'000, 200'000}) + R"({"now":200000}
+{"t":60000,"s":25,"open":true,"watches":90,"clients":[{"who":"a","sessions":600,"watches":90}]}
+{"t":88000,"s":32}
+)" + line_of({"h:2", 2, 200'000, 200'000}) +
+                                    R"({"now":200000}
+{"t":60000,"s":60,"clients":[{"who":"a","sessions":600,"watches":20}]})");
+  const Minute& killed = records.at(0).minutes.at(0);
+  EXPECT_EQ(killed.clients.at(0).sessions, 0);
+  EXPECT_EQ(killed.clients.at(0).watches, 70);
+  EXPECT_EQ(killed.watches, 70);
+  EXPECT_EQ(records.at(1).minutes.at(0).clients.at(0).sessions, 600);
+}
+
 TEST(Records, CutAndForeignLinesAreSkippedAndWrongValuesAreNone) {
   const std::string deep = std::string(50'000, '[') + std::string(50'000, ']');
   const auto records = read_records("hello\n[1]\n{\"t\":1,\"s\":1,\"x\":" + deep + "}\n" +
