@@ -57,7 +57,9 @@ QueueUse use_of_queue(std::string_view queue, std::string_view member) {
   if (has_word(queue, {"election", "leader"})) return QueueUse::kUnboundedWait;
   // `has_word` removes the final s of "mutexes".
   const bool says_lock = has_word(queue, {"lock", "mutex", "mutexe"});
-  if (is_of_lock_recipe(member)) return says_lock ? QueueUse::kLock : QueueUse::kLockOrElection;
+  if (is_of_lock_recipe(member) || is_semaphore_lease(queue.substr(queue.rfind('/') + 1), member)) {
+    return says_lock ? QueueUse::kLock : QueueUse::kLockOrElection;
+  }
   if (has_word(member, {"latch", "lease", "candidate"})) return QueueUse::kUnboundedWait;
   if (says_lock && !has_word(member, {"member", "instance", "block"})) return QueueUse::kLock;
   // ZooKeeper's own election recipe uses "n_", and Hive's locks "LOCK-SHARED-".

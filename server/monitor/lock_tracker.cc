@@ -88,6 +88,27 @@ void LockTracker::changed(const state::State& state, const state::Changes& chang
   }
 }
 
+LockTracker::Queue& LockTracker::queue_of(const state::Tree& tree, state::NodeSlot slot,
+                                          int64_t now_us) {
+  const state::NodeSlot directory = tree.parent(slot);
+  const auto [place, is_new] = queues_.try_emplace(tree.id(directory));
+  Queue& queue = place->second;
+  if (!is_new) return queue;
+  const std::string path = tree.path(directory);
+  queue.label = labels_.place_of(label_of(path, path_depth_), now_us / 1000);
+  labels_.hold(queue.label);
+  queue.is_vitess_lock = state::is_vitess_lock_queue(path);
+  queue.has_leases = is_semaphore_lease(tree.name(directory), tree.name(slot));
+  queue.path_hash = std::hash<std::string>()(path);
+  const QueueUse use = use_of_queue(path, tree.name(slot));
+  queue.may_be_lock = use == QueueUse::kLock || use == QueueUse::kLockOrElection;
+  const auto holds = short_holds_.find(queue.path_hash);
+  const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
+  queue.is_real_lock =
+      queue.is_vitess_lock || use == QueueUse::kLock || (queue.may_be_lock && was_lock);
+  return queue;
+}
+
 void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int64_t now_us,
                            Since since, bool counts) {
   if (parents_.size() >= contenders_max_) {
@@ -96,42 +117,34 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
   }
   const state::Tree& tree = state.tree;
   const NodeId id = tree.id(slot);
-  const NodeId directory = tree.id(tree.parent(slot));
-  const auto [place, is_new] = queues_.try_emplace(directory);
-  Queue& queue = place->second;
-  if (is_new) {
-    const std::string path = tree.path(tree.parent(slot));
-    queue.label = labels_.place_of(label_of(path, path_depth_), now_us / 1000);
-    labels_.hold(queue.label);
-    queue.is_vitess_lock = state::is_vitess_lock_queue(path);
-    queue.path_hash = std::hash<std::string>()(path);
-    const QueueUse use = use_of_queue(path, tree.name(slot));
-    queue.may_be_lock = use == QueueUse::kLock || use == QueueUse::kLockOrElection;
-    const auto holds = short_holds_.find(queue.path_hash);
-    const bool was_lock = holds != short_holds_.end() && holds->second >= kShortHoldsOfLock;
-    queue.is_real_lock =
-        queue.is_vitess_lock || use == QueueUse::kLock || (queue.may_be_lock && was_lock);
-  }
-  parents_.emplace(id, directory);
+  const state::NodeSlot directory = tree.parent(slot);
+  Queue& queue = queue_of(tree, slot, now_us);
+  parents_.emplace(id, tree.id(directory));
   Contender contender;
-  contender.shares = is_reader_name(tree.name(slot));
+  contender.shares = queue.has_leases || is_reader_name(tree.name(slot));
   const state::NodeFields fields = tree.fields(slot);
   contender.created_ms = fields.ctime_ms;
   if (fields.kind == state::NodeKind::kEphemeral) {
     contender.session = SessionId(fields.owner_or_ttl_ms);
   }
-  if (is_semaphore_lease(tree.name(tree.parent(slot)), tree.name(slot))) {
-    contender.shares = true;
-    Contender* const mutex = semaphore_mutex_holder(tree, tree.parent(slot));
-    if (mutex != nullptr && mutex->session == contender.session && !mutex->pending_lease) {
-      mutex->pending_lease = id;
-      contender.is_pending = true;
-    }
-  }
   const state::Session* const owner = state.sessions.find(contender.session);
   if (owner == nullptr || state::is_lease(*owner)) etcd_keys_.insert(id);
   if (since == Since::kNow) contender.since_us = now_us;
   const auto it = queue.contenders.emplace(id, contender).first;
+  const bool may_be_semaphore = queue.has_leases || tree.name(directory) == "locks";
+  Queue* const mutex = may_be_semaphore ? link_semaphore(tree, tree.parent(directory)) : nullptr;
+  if (mutex != nullptr && queue.has_leases) {
+    // Only the newest lease can be pending.
+    Contender& first = mutex->contenders.begin()->second;
+    if (const auto older = std::exchange(first.pending_lease, std::nullopt)) {
+      grant_lease(tree, *older, contender.since_us, counts);
+    }
+    if (first.session == contender.session) {
+      first.pending_lease = id;
+      it->second.is_pending = true;
+      it->second.since_us = first.since_us;
+    }
+  }
   grant(queue, it, contender.since_us, counts);
 }
 
@@ -141,7 +154,10 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   Queue& queue = place->second;
   const auto it = queue.contenders.find(id);
   const Contender contender = it->second;
-  if (counts) {
+  const bool got_lease =
+      contender.pending_lease && grant_lease(state.tree, *contender.pending_lease, now_us, counts);
+  // A client of a semaphore is counted once: by its lease if that was granted, or else as a waiter.
+  if (counts && !got_lease && !contender.is_pending) {
     Stats& stats = labels_[queue.label];
     if (!contender.holds) {
       ++stats.given_up;
@@ -160,10 +176,9 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
     if (short_holds_.size() >= contenders_max_) short_holds_.clear();
     queue.is_real_lock = ++short_holds_[queue.path_hash] >= kShortHoldsOfLock;
   }
-  if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);
+  release(it->second);
   parents_.erase(id);
   etcd_keys_.erase(id);
-  if (contender.pending_lease) grant_lease(state.tree, *contender.pending_lease, now_us, counts);
   const auto next = queue.contenders.erase(it);
   if (queue.contenders.empty()) {
     labels_.release(queue.label);
@@ -173,35 +188,56 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   grant(queue, next, now_us, counts);
 }
 
-LockTracker::Contender* LockTracker::semaphore_mutex_holder(const state::Tree& tree,
-                                                            state::NodeSlot leases) {
-  const state::NodeSlot mutex = tree.child(tree.parent(leases), "locks");
-  if (mutex == state::kNoNode) return nullptr;
-  const auto queue = queues_.find(tree.id(mutex));
-  return queue == queues_.end() ? nullptr : &queue->second.contenders.begin()->second;
+LockTracker::Queue* LockTracker::link_semaphore(const state::Tree& tree,
+                                                state::NodeSlot directory) {
+  const auto find = [&](std::string_view name) {
+    const state::NodeSlot slot = tree.child(directory, name);
+    return slot == state::kNoNode ? queues_.end() : queues_.find(tree.id(slot));
+  };
+  const auto leases = find("leases");
+  if (leases == queues_.end() || !leases->second.has_leases) return nullptr;
+  const auto found = find("locks");
+  if (found == queues_.end() || found->second.is_vitess_lock) return nullptr;
+  Queue& mutex = found->second;
+  mutex.leases = leases->first;
+  mutex.may_be_lock = leases->second.may_be_lock;
+  mutex.is_real_lock = leases->second.is_real_lock;
+  labels_.hold(leases->second.label);
+  labels_.release(std::exchange(mutex.label, leases->second.label));
+  release(mutex.contenders.begin()->second);
+  return &mutex;
 }
 
-void LockTracker::grant_lease(const state::Tree& tree, NodeId lease, int64_t now_us, bool counts) {
-  // A lease that was deleted together with the mutex was never held.
+bool LockTracker::grant_lease(const state::Tree& tree, NodeId lease, std::optional<int64_t> now_us,
+                              bool counts) {
   const auto directory = parents_.find(lease);
-  if (directory == parents_.end() || tree.by_id(lease) == state::kNoNode) return;
+  if (directory == parents_.end() || tree.by_id(lease) == state::kNoNode) return false;
   Queue& queue = queues_.at(directory->second);
   const auto it = queue.contenders.find(lease);
   it->second.is_pending = false;
   grant(queue, it, now_us, counts);
+  return true;
+}
+
+void LockTracker::release(Contender& contender) {
+  if (std::exchange(contender.holds, false) && --held_.at(contender.session) == 0) {
+    held_.erase(contender.session);
+  }
 }
 
 // Starting at `from`, marks contenders as holders: the first in the queue, and those that can share
 // the lock with the holder before them.
 void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
                         std::optional<int64_t> now_us, bool counts) {
+  if (queue.leases) return;
   for (auto it = from; it != queue.contenders.end(); ++it) {
     Contender& contender = it->second;
+    if (contender.is_pending) return;
     if (contender.holds) return;  // those behind it were marked before
     if (it != queue.contenders.begin()) {
       const Contender& before = std::prev(it)->second;
       const bool may_share = before.holds && before.shares && contender.shares;
-      if (!may_share || contender.is_pending) return;
+      if (!may_share) return;
     }
     contender.holds = true;
     ++held_[contender.session];
@@ -220,12 +256,14 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
   };
   std::vector<std::pair<NodeId, admin::LockWait>> found;
   for (const auto& [directory, queue] : queues_) {
-    if (!queue.is_real_lock && !(with_unsure && queue.may_be_lock)) continue;
+    if (queue.has_leases || (!queue.is_real_lock && !(with_unsure && queue.may_be_lock))) continue;
     const auto& contenders = queue.contenders;
     const auto waiter = std::find_if(contenders.begin(), contenders.end(),
                                      [](const auto& one) { return !one.second.holds; });
     if (waiter == contenders.end() || age_us(waiter->second) < min_us) continue;
-    const Contender& holder = contenders.begin()->second;
+    const auto leases = queue.leases ? queues_.find(*queue.leases) : queues_.end();
+    const Queue& held = leases == queues_.end() ? queue : leases->second;
+    const Contender& holder = held.contenders.begin()->second;
     found.emplace_back(
         directory,
         admin::LockWait{.wait_us = age_us(waiter->second),
@@ -243,7 +281,7 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
     // The tree may have changed since `changed` was last called.
     const state::NodeSlot slot = tree.by_id(directory);
     if (slot == state::kNoNode) continue;
-    wait.path = tree.path(slot);
+    wait.path = tree.path(queues_.at(directory).leases ? tree.parent(slot) : slot);
     longest.push_back(std::move(wait));
   }
   return longest;
@@ -270,6 +308,7 @@ std::vector<LockTracker::Present> LockTracker::present(int64_t now_us) const {
   for (const auto& [directory, queue] : queues_) {
     Present& here = all[queue.label];
     for (const auto& [id, contender] : queue.contenders) {
+      if (contender.is_pending) continue;
       ++(contender.holds ? here.holders : here.waiters);
       if (!queue.is_real_lock) continue;
       int64_t& longest = contender.holds ? here.longest_hold_us : here.longest_wait_us;

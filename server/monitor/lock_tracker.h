@@ -2,8 +2,10 @@
 // directories of sequential ephemeral znodes, in which the oldest znode holds the lock (for a
 // shared lock, all that are older than the first exclusive one). So every sequential ephemeral
 // znode counts as a contender, as does every znode that is named after its lease, as in etcd's
-// recipes. In the queue of a Vitess lock, every key counts, even a permanent one. All leases
-// of Curator's semaphore are held, except one whose client still holds the semaphore's mutex.
+// recipes. In the queue of a Vitess lock, every key counts, even a permanent one.
+//
+// The two queues of Curator's semaphore count as one lock: its granted leases are the holders, and
+// all contenders for its mutex are the waiters.
 //
 // The standbys of an election and the members of a group wait for as long as all is well, and some
 // elections use the names of a lock recipe. Current waits and holds are therefore reported only for
@@ -105,6 +107,9 @@ class LockTracker {
     bool may_be_lock = false;
     bool is_real_lock = false;
     bool is_vitess_lock = false;
+    bool has_leases = false;  // The contenders are the leases of a semaphore.
+    // If this queue is the mutex of a semaphore, this is the directory of the semaphore's leases.
+    std::optional<NodeId> leases;
   };
 
   enum class Since { kNow, kUnknown };
@@ -113,9 +118,14 @@ class LockTracker {
                 bool counts);
   void gone(const state::State& state, const state::Changes& changes, NodeId id, bool counts,
             int64_t now_us);
-  // Returns the holder of the mutex beside a semaphore's directory of leases, or null.
-  [[nodiscard]] Contender* semaphore_mutex_holder(const state::Tree& tree, state::NodeSlot leases);
-  void grant_lease(const state::Tree& tree, NodeId lease, int64_t now_us, bool counts);
+  // Creates the queue of the directory of this znode, if it is the first contender.
+  Queue& queue_of(const state::Tree& tree, state::NodeSlot slot, int64_t now_us);
+  // Returns the queue of the mutex if `directory` is a semaphore with both queues, or else null.
+  Queue* link_semaphore(const state::Tree& tree, state::NodeSlot directory);
+  // Returns false if the lease was deleted before it could be granted.
+  bool grant_lease(const state::Tree& tree, NodeId lease, std::optional<int64_t> now_us,
+                   bool counts);
+  void release(Contender& contender);
   void grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
              std::optional<int64_t> now_us, bool counts);
 

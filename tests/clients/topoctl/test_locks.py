@@ -96,6 +96,28 @@ class Locks(ToolCase):
         self.tool('locks', 'break', '--token', token, self.path)
         self.assertEqual(second.wait(DEADLINE), 8)
 
+    def test_the_token_selects_one_of_the_readers_that_hold_a_lock(self):
+        first, second = (self.hold('lock', '--queue', '--shared', self.path)[0] for _ in range(2))
+        tokens = [holder['token'] for holder in self.locks()[self.path]['holders']]
+        self.tool('locks', 'break', '--token', tokens[1], self.path)
+        self.assertEqual(second.wait(DEADLINE), 8)
+        self.assertEqual([holder['token'] for holder in self.locks()[self.path]['holders']],
+                         tokens[:1])
+        self.assertIsNone(first.poll())
+
+    def test_breaking_a_semaphore_ends_a_granted_lease(self):
+        client = self.client()
+        for directory in ('leases', 'locks'):
+            client.create(f'{self.path}/{directory}')
+        granted, *others = (
+            client.create(f'{self.path}/{name}', flags=Flags.EPHEMERAL_SEQUENTIAL)
+            for name in ('leases/a-lease-', 'locks/b-lock-', 'leases/b-lease-'))
+        for path in others:
+            self.addCleanup(client.delete, path)
+        lock = self.locks()[self.path]
+        self.assertEqual((len(lock['holders']), len(lock['waiters'])), (1, 1))
+        self.assertEqual(self.tool('locks', 'break', self.path, '-o', 'json').json['path'], granted)
+
     def test_a_lost_lock_stops_all_that_was_started_under_it(self):
         process, _ = self.hold('lock', self.path,
                                script='echo x; (setsid sleep 600 &); (trap "" TERM; sleep 600) & '

@@ -261,32 +261,47 @@ TEST_F(LockTrackerTest, ReadersShareUntilTheFirstWriter) {
   EXPECT_EQ(present().waiters, 0U);
 }
 
-TEST_F(LockTrackerTest, ALeaseOfASemaphoreIsHeldOnceItsClientReleasesTheMutex) {
-  const auto ask = [&] {
-    const std::string mutex = contend("_c_0a1b-lock-", "/l/pool/locks");
-    return std::pair(mutex, contend("_c_0a1b-lease-", "/l/pool/leases"));
-  };
-  const auto [first_mutex, first_lease] = ask();
-  leave(first_mutex);
-  leave(ask().first);
+TEST_F(LockTrackerTest, ASemaphoreIsOneLockWhoseHoldersAreItsGrantedLeases) {
+  // All clients start at once, so the mutex has its queue before the first lease exists.
+  std::vector<std::string> mutexes(4);
+  for (std::string& mutex : mutexes) mutex = contend("_c_0a1b-lock-", "/l/mutex/locks");
+  const auto lease = [&] { return contend("_c_0a1b-lease-", "/l/mutex/leases"); };
+  const std::string first = lease();
+  leave(mutexes[0]);
+  const std::string second = lease();
+  leave(mutexes[1]);
+  const std::string third = lease();
+  for (const bool restarts : {false, true}) {
+    if (restarts) watch_.restart(driver_.state, now_us_);
+    now_us_ += kSecond;
+    EXPECT_EQ(present().holders, 2U);
+    EXPECT_EQ(present().waiters, 2U);
+    const std::vector<admin::LockWait> waits = longest(10, 0);
+    ASSERT_EQ(waits.size(), 1U);
+    EXPECT_EQ(waits[0].path, "/l/mutex");
+    EXPECT_EQ(waits[0].waiters, 2U);
+    EXPECT_EQ(waits[0].wait_us, kSecond);
+    EXPECT_EQ(watch_.held_by(waits[0].holder), 2U);
+  }
+  leave(first);
+  leave(mutexes[2]);
+  const std::string fourth = lease();
   EXPECT_EQ(present().holders, 2U);
-  EXPECT_EQ(present().waiters, 0U);
+  EXPECT_EQ(longest(10, 0).at(0).waiters, 1U);
+  for (const std::string& path : {fourth, mutexes[3], second, third}) leave(path);
+  EXPECT_EQ(stats().released, 3U);
+  EXPECT_EQ(stats().given_up, 1U);
+  EXPECT_EQ(present().holders + present().waiters, 0U);
+}
 
-  const auto [third_mutex, third_lease] = ask();
+TEST_F(LockTrackerTest, ASemaphoreWithANeutralNameMayBeAnElection) {
+  contend("_c_0a1b-lease-", "/l/active/leases");
+  contend("_c_0a1b-lock-", "/l/active/locks");
+  contend("_c_0a1b-lease-", "/l/active/leases");
+  contend("_c_0a1b-lock-", "/l/active/locks");
   now_us_ += kSecond;
-  EXPECT_EQ(present().holders, 3U);  // The mutex has a holder too.
-  EXPECT_EQ(present().waiters, 1U);
   EXPECT_THAT(longest(10, 0), testing::IsEmpty());
-  watch_.restart(driver_.state, now_us_);
-  EXPECT_EQ(present().holders, 3U);
-  EXPECT_EQ(present().waiters, 1U);
-
-  leave(first_lease);
-  leave(third_mutex);
-  EXPECT_EQ(present().holders, 2U);
-  EXPECT_EQ(present().waiters, 0U);
-  leave(third_lease);
-  EXPECT_EQ(stats().given_up, 0U);
+  EXPECT_EQ(watch_.longest_waits(driver_.state.tree, 10, 0, now_us_, true).size(), 1U);
 }
 
 TEST_F(LockTrackerTest, ALeaseThatIsDeletedTogetherWithTheMutexWasNeverHeld) {

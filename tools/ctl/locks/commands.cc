@@ -128,23 +128,30 @@ void declare_break(CLI::App& app, BreakOptions& options) {
       });
 }
 
-// The znode of whoever holds what this path names: a locked directory, a queue, or a contender.
-Result<Znode> find_holder(Znodes& znodes, const std::string& path) {
-  for (const std::string& candidate : {path, join_path(path, "locks")}) {
-    const auto children = TRY(znodes.children_if_there(candidate));
-    std::vector<std::string> paths = {candidate};
-    for (const std::string& name : children) paths.push_back(join_path(candidate, name));
+// Returns the znodes of all who hold what this path names, the oldest first. The path is a locked
+// directory, a semaphore, a queue, or a contender.
+Result<std::vector<Znode>> find_holders(Znodes& znodes, const std::string& path) {
+  const std::vector<std::vector<std::string>> places = {
+      {path}, {join_path(path, "locks"), join_path(path, "leases")}};
+  for (const std::vector<std::string>& directories : places) {
+    std::vector<std::string> paths = directories;
+    for (const std::string& directory : directories) {
+      const auto children = TRY(znodes.children_if_there(directory));
+      for (const std::string& name : children) paths.push_back(join_path(directory, name));
+    }
     const auto found = TRY(znodes.get_all(paths));
     if (!found.empty() && found.front().path == path &&
         (found.front().stat.ephemeral_owner != 0 || is_vitess_lock_key(found.front()))) {
-      return found.front();
+      return std::vector{found.front()};
     }
-    const std::vector<Queue> queues = find_queues(found);
-    for (const Queue& queue : queues) {
-      if (queue.path != candidate || queue.holders.empty()) continue;
-      for (const Znode& znode : found) {
-        if (znode.path == queue.holders.front().path) return znode;
+    for (const Queue& queue : find_queues(found)) {
+      if (queue.path != path && queue.named != path) continue;
+      std::vector<Znode> holders;
+      holders.reserve(queue.holders.size());
+      for (const Contender& holder : queue.holders) {
+        holders.push_back(*std::ranges::find(found, holder.path, &Znode::path));
       }
+      return holders;
     }
   }
   return failure(ExitCode::kNotFound, "nobody holds " + path);
@@ -154,11 +161,14 @@ Result<int> run_break(const Target& target, const BreakOptions& options) {
   const auto znodes = TRY(target.znodes());
   // The members are asked first, so that little time passes between the check and the deletion.
   const Owners owners = find_owners(target, *znodes);
-  const auto holder = TRY(find_holder(*znodes, options.path));
+  const auto holders = TRY(find_holders(*znodes, options.path));
+  const auto chosen = std::ranges::find_if(
+      holders, [&](const Znode& one) { return parse_number(options.token) == one.stat.czxid; });
+  const Znode& holder = chosen == holders.end() ? holders.front() : *chosen;
   const std::vector<Queue> queues = find_queues({holder});
   const std::string who = queues.empty() ? "" : queues.front().holders.front().who;
   const std::string token = hex_number(holder.stat.czxid);
-  if (!options.token.empty() && parse_number(options.token) != holder.stat.czxid) {
+  if (!options.token.empty() && chosen == holders.end()) {
     return failure(ExitCode::kConflict, options.path + " is held by " + who + " with token " +
                                             token + " now; nothing was broken");
   }
@@ -169,6 +179,10 @@ Result<int> run_break(const Target& target, const BreakOptions& options) {
   json["state"] = name_of(state);
   const std::string whose = holder.path + " of " + who + ", session " +
                             hex_number(holder.stat.ephemeral_owner) + " (" + name_of(state) + ")";
+  if (holders.size() > 1) {
+    target.console().note(std::to_string(holders.size()) +
+                          " holders share this lock, and only one loses it; --token selects which");
+  }
   if (options.dry_run) {
     target.console().print_done("would break " + whose + "; --token " + token +
                                     " instead of --dry-run breaks only this holder's lock",

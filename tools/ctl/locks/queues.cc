@@ -61,22 +61,31 @@ Queue queue_by_age(const std::string& path, std::vector<const Znode*> places) {
   return queue;
 }
 
-// Every lease of Curator's semaphore is held, except the newest one while its creator holds the
-// mutex beside the leases. `queues` is sorted by path.
-void grant_semaphore(Queue& queue, const std::vector<Queue>& queues) {
-  if (queue.waiters.empty() ||
-      !is_semaphore_lease(name_in(queue.path), name_in(queue.waiters.back().path))) {
+// Joins the two queues of Curator's semaphore into one lock. Every lease is held, except the newest
+// one while its creator holds the mutex. The queue of the mutex is left empty.
+void join_semaphore(Queue& queue, std::vector<Queue>& sorted_queues) {
+  if (queue.holders.empty() ||
+      !is_semaphore_lease(name_in(queue.path), name_in(queue.holders.front().path))) {
     return;
   }
-  const std::string mutex_path = join_path(parent_of(queue.path), "locks");
-  const auto mutex = std::ranges::lower_bound(queues, mutex_path, {}, &Queue::path);
-  const Contender& newest = queue.waiters.back();
-  const bool waits = mutex != queues.end() && mutex->path == mutex_path &&
-                     mutex->holders.front().session == newest.session &&
-                     mutex->holders.front().token < newest.token;
-  const auto held_end = queue.waiters.end() - (waits ? 1 : 0);
-  queue.holders.insert(queue.holders.end(), queue.waiters.begin(), held_end);
-  queue.waiters.erase(queue.waiters.begin(), held_end);
+  queue.kind = Queue::Kind::kLock;
+  queue.named = parent_of(queue.path);
+  queue.holders.append_range(std::exchange(queue.waiters, {}));
+  const std::string mutex_path = join_path(queue.named, "locks");
+  const auto mutex = std::ranges::lower_bound(sorted_queues, mutex_path, {}, &Queue::path);
+  if (mutex == sorted_queues.end() || mutex->path != mutex_path) return;
+  queue.waiters = std::exchange(mutex->holders, {});
+  queue.waiters.append_range(mutex->waiters);
+  const Contender& next = queue.waiters.front();
+  if (next.session != queue.holders.back().session || next.token > queue.holders.back().token) {
+    return;
+  }
+  // The only lease is about to be granted. Any other is pending, and its client is a waiter.
+  if (queue.holders.size() == 1) {
+    queue.waiters.erase(queue.waiters.begin());
+  } else {
+    queue.holders.pop_back();
+  }
 }
 
 Json contender_json(const Contender& contender, const Owners& owners, int64_t now_ms) {
@@ -176,7 +185,8 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
     }
     queues.push_back(std::move(queue));
   }
-  for (Queue& queue : queues) grant_semaphore(queue, queues);
+  for (Queue& queue : queues) join_semaphore(queue, queues);
+  std::erase_if(queues, [](const Queue& queue) { return queue.holders.empty(); });
   return queues;
 }
 

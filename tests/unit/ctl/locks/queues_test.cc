@@ -72,7 +72,7 @@ TEST(Queues, MayBeSharedByReaders) {
   EXPECT_EQ(of_zookeeper.at(0).holders.size(), 2U);
 }
 
-TEST(Queues, OfASemaphoreHaveAWaiterOnlyWhileItHoldsTheMutex) {
+TEST(Queues, OfASemaphoreAreOneLockWhoseWaitersContendForTheMutex) {
   std::vector<Znode> znodes = {contender("/s/leases/_c_a-lease-0000000001", "", 1),
                                contender("/s/leases/_c_b-lease-0000000002", "", 2),
                                contender("/s/leases/_c_c-lease-0000000003", "", 4)};
@@ -84,10 +84,19 @@ TEST(Queues, OfASemaphoreHaveAWaiterOnlyWhileItHoldsTheMutex) {
   EXPECT_EQ(find_queues(znodes).at(0).holders.size(), 3U);
 
   znodes.back().stat.czxid = 3;
-  const Queue leases = find_queues(znodes).at(0);
-  EXPECT_EQ(leases.holders.size(), 2U);
-  ASSERT_EQ(leases.waiters.size(), 1U);
-  EXPECT_EQ(leases.waiters[0].session, 4);
+  znodes.push_back(contender("/s/locks/_c_d-lock-0000000004", "", 6));
+  const auto queues = find_queues(znodes);
+  ASSERT_EQ(queues.size(), 1U);
+  EXPECT_EQ(queues[0].named, "/s");
+  EXPECT_EQ(queues[0].holders.size(), 2U);
+  ASSERT_EQ(queues[0].waiters.size(), 2U);
+  EXPECT_EQ(queues[0].waiters[0].session, 4);
+
+  znodes.erase(znodes.begin(), znodes.begin() + 2);
+  const Queue emptied = find_queues(znodes).at(0);
+  EXPECT_EQ(emptied.holders.at(0).session, 4);
+  ASSERT_EQ(emptied.waiters.size(), 1U);
+  EXPECT_EQ(emptied.waiters[0].session, 6);
 }
 
 TEST(Queues, OfServiceRegistrationsAreGroups) {

@@ -20,7 +20,7 @@ function hold_line(queue) {
         top: `${row * 24 + 6}px`,
       },
     });
-  const rows = Math.max(1, queue.waiters.length + 1);
+  const rows = queue.holders.length + queue.waiters.length;
   return h(
     'div',
     {
@@ -30,8 +30,8 @@ function hold_line(queue) {
       style: {height: `${rows * 24}px`},
     },
     queue.past.map((one) => bar('held', one.from, one.to, 0, `${one.what}, ${span_of(one.to - one.from)}`)),
-    queue.holders.map((one) => bar('holds-now', one.since, now(), 0, one.reason)),
-    queue.waiters.map((one, i) => bar('waits', one.since, now(), i + 1, one.reason || one.who)),
+    queue.holders.map((one, i) => bar('holds-now', one.since, now(), i, one.reason)),
+    queue.waiters.map((one, i) => bar('waits', one.since, now(), queue.holders.length + i, one.reason || one.who)),
   );
 }
 
@@ -143,7 +143,13 @@ export function locks_view() {
                 ? h(
                     'div',
                     {class: 'by-hand'},
-                    h('span', {class: 'dim'}, 'If the holder is stuck, this command breaks the lock:'),
+                    h(
+                      'span',
+                      {class: 'dim'},
+                      queue.holders.length > 1
+                        ? 'If the first holder is stuck, this command takes the lock from it:'
+                        : 'If the holder is stuck, this command breaks the lock:',
+                    ),
                     copyable(break_command(queue)),
                   )
                 : null,
@@ -159,7 +165,7 @@ export function locks_view() {
                         onclick: () =>
                           ask({
                             title: `Break the lock on ${queue.name}?`,
-                            text: `${queue.holders[0].who} loses the lock, and the next waiter acquires it. The holder's operation (${queue.holders[0].reason || 'no reason given'}) may be left incomplete.`,
+                            text: `${queue.holders[0].who} loses the lock, and ${queue.holders.length > 1 ? 'the other holders keep' : 'the next waiter acquires'} it. The holder's operation (${queue.holders[0].reason || 'no reason given'}) may be left incomplete.`,
                             word: 'break',
                             button: 'Break the lock',
                             act: () => break_lock(queue),
