@@ -118,7 +118,7 @@ class LockTracker {
                 bool counts);
   void gone(const state::State& state, const state::Changes& changes, NodeId id, bool counts,
             int64_t now_us);
-  // Creates the queue of the directory of this znode, if it is the first contender.
+  // Returns the queue that this znode contends in, and creates the queue if it is new.
   Queue& queue_of(const state::Tree& tree, state::NodeSlot slot, int64_t now_us);
   // Returns the queue of the mutex if `directory` is a semaphore with both queues, or else null.
   Queue* link_semaphore(const state::Tree& tree, state::NodeSlot directory);

@@ -34,7 +34,7 @@ struct ClientUse {
   int64_t left = 0;   // connections that ended without closing their session
   int64_t refused = 0;
   int64_t znodes = 0;  // added
-  // Held at its end. For a killed server, this is only what no other server holds afterwards.
+  // These counts are of the minute's end. Those of a killed server exclude what moved to others.
   int64_t sessions = 0;
   int64_t watches = 0;
   int64_t locks = 0;

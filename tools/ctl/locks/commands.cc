@@ -128,8 +128,8 @@ void declare_break(CLI::App& app, BreakOptions& options) {
       });
 }
 
-// Returns the znodes of all who hold what this path names, the oldest first. The path is a locked
-// directory, a semaphore, a queue, or a contender.
+// Returns the znodes of the lock's holders, the oldest first. The path names a locked directory, a
+// semaphore, a queue, or a contender.
 Result<std::vector<Znode>> find_holders(Znodes& znodes, const std::string& path) {
   const std::vector<std::vector<std::string>> places = {
       {path}, {join_path(path, "locks"), join_path(path, "leases")}};
