@@ -105,18 +105,41 @@ class Locks(ToolCase):
                          tokens[:1])
         self.assertIsNone(first.poll())
 
-    def test_breaking_a_semaphore_ends_a_granted_lease(self):
+    def test_a_semaphore_is_one_lock_under_its_path_and_under_both_of_its_directories(self):
         client = self.client()
         for directory in ('leases', 'locks'):
             client.create(f'{self.path}/{directory}')
-        granted, *others = (
+        granted, waiter, pending = (
             client.create(f'{self.path}/{name}', flags=Flags.EPHEMERAL_SEQUENTIAL)
             for name in ('leases/a-lease-', 'locks/b-lock-', 'leases/b-lease-'))
-        for path in others:
+        for path in (waiter, pending):
             self.addCleanup(client.delete, path)
-        lock = self.locks()[self.path]
-        self.assertEqual((len(lock['holders']), len(lock['waiters'])), (1, 1))
+        for path in (self.path, self.path + '/locks', self.path + '/leases'):
+            with self.subTest(path):
+                lock, = self.tool('locks', path, '-o', 'json').json
+                self.assertEqual(
+                    (lock['path'], [one['path'] for one in lock['holders'] + lock['waiters']]),
+                    (self.path, [granted, waiter]))
+                plan = self.tool('locks', 'break', '--dry-run', path, '-o', 'json').json
+                self.assertEqual(plan['path'], granted)
         self.assertEqual(self.tool('locks', 'break', self.path, '-o', 'json').json['path'], granted)
+
+    def test_an_unrelated_znode_called_leases_does_not_affect_a_lock(self):
+        client = self.client()
+        unreadable = [Acl(Perms.ALL & ~Perms.READ, 'world', 'anyone')]
+        client.create(self.path + '/locks')
+        # Each child of the named path may be a contender, and must therefore be readable.
+        for name, named in (('leases', self.path + '/locks'), ('leases/secret', self.path)):
+            with self.subTest(unreadable=name):
+                client.create(f'{self.path}/{name}', acl=unreadable)
+                holder = client.create(self.path + '/locks/a-lock-',
+                                       flags=Flags.EPHEMERAL_SEQUENTIAL)
+                lock, = self.tool('locks', self.path + '/locks', '-o', 'json').json
+                self.assertEqual(lock['holders'][0]['path'], holder)
+                broken = self.tool('locks', 'break', named, '-o', 'json').json
+                self.assertEqual(broken['path'], holder)
+            client.delete(f'{self.path}/{name}')
+            make_path(client, self.path + '/leases')
 
     def test_a_lost_lock_stops_all_that_was_started_under_it(self):
         process, _ = self.hold('lock', self.path,

@@ -131,21 +131,18 @@ void declare_break(CLI::App& app, BreakOptions& options) {
 // Returns the znodes of the lock's holders, the oldest first. The path names a locked directory, a
 // semaphore, a queue, or a contender.
 Result<std::vector<Znode>> find_holders(Znodes& znodes, const std::string& path) {
-  const std::vector<std::vector<std::string>> places = {
-      {path}, {join_path(path, "locks"), join_path(path, "leases")}};
-  for (const std::vector<std::string>& directories : places) {
-    std::vector<std::string> paths = directories;
-    for (const std::string& directory : directories) {
-      const auto children = TRY(znodes.children_if_there(directory));
-      for (const std::string& name : children) paths.push_back(join_path(directory, name));
-    }
+  for (const std::string& directory : {path, join_path(path, "locks")}) {
+    std::vector<std::string> paths = {directory};
+    const auto children = TRY(znodes.children_if_there(directory));
+    for (const std::string& name : children) paths.push_back(join_path(directory, name));
+    paths.append_range(TRY(list_rest_of_semaphore(znodes, directory)));
     const auto found = TRY(znodes.get_all(paths));
     if (!found.empty() && found.front().path == path &&
         (found.front().stat.ephemeral_owner != 0 || is_vitess_lock_key(found.front()))) {
       return std::vector{found.front()};
     }
     for (const Queue& queue : find_queues(found)) {
-      if (queue.path != path && queue.named != path) continue;
+      if (queue.path != directory && join_path(queue.named, "locks") != directory) continue;
       std::vector<Znode> holders;
       holders.reserve(queue.holders.size());
       for (const Contender& holder : queue.holders) {

@@ -201,7 +201,27 @@ Result<std::vector<Queue>> read_queues(Znodes& znodes, const std::string& root) 
       contenders.push_back(znode.path);
     }
   }
+  contenders.append_range(TRY(list_rest_of_semaphore(znodes, root)));
   return find_queues(TRY(znodes.get_all(contenders)));
+}
+
+Result<std::vector<std::string>> list_rest_of_semaphore(Znodes& znodes,
+                                                        const std::string& directory) {
+  const bool is_mutex = name_in(directory) == "locks";
+  if (!is_mutex && name_in(directory) != "leases") return {};
+  const auto list = [&](const char* name) -> Result<std::vector<std::string>> {
+    const std::string path = join_path(parent_of(directory), name);
+    auto children = znodes.children_if_there(path);
+    if (!children && children.error().code == ExitCode::kForbidden) return {};
+    if (!children) return children;
+    for (std::string& child : *children) child = join_path(path, child);
+    return children;
+  };
+  auto leases = TRY(list("leases"));
+  std::erase_if(
+      leases, [](const std::string& path) { return !is_semaphore_lease("leases", name_in(path)); });
+  if (is_mutex || leases.empty()) return leases;
+  return list("locks");
 }
 
 std::string holder_text(const Contender& holder) {

@@ -1,5 +1,5 @@
-// Locks and elections as an operator sees them: the holders and waiters of each queue. Only
-// `read_queues` does I/O.
+// Locks and elections as an operator sees them: the holders and waiters of each queue. Only the
+// functions that take `Znodes` do I/O.
 #pragma once
 
 #include <cstdint>
@@ -37,6 +37,10 @@ struct Queue {
 [[nodiscard]] std::vector<Queue> find_queues(const std::vector<Znode>& znodes);
 // A root that does not exist has no queues.
 [[nodiscard]] Result<std::vector<Queue>> read_queues(Znodes& znodes, const std::string& root);
+// If the directory is "locks" or "leases" of a Curator semaphore, returns the paths of the
+// contenders in the other of the two. An unreadable directory counts as unrelated.
+[[nodiscard]] Result<std::vector<std::string>> list_rest_of_semaphore(Znodes& znodes,
+                                                                      const std::string& directory);
 
 // "vitess@host (SwitchWrites)"
 [[nodiscard]] std::string holder_text(const Contender& holder);
