@@ -34,7 +34,8 @@ struct ClientUse {
   int64_t left = 0;   // connections that ended without closing their session
   int64_t refused = 0;
   int64_t znodes = 0;  // added
-  // These counts are of the minute's end. Those of a killed server exclude what moved to others.
+  // The following counts are taken at the end of the minute. The counts of a killed server exclude
+  // what moved to other servers.
   int64_t sessions = 0;
   int64_t watches = 0;
   int64_t locks = 0;

@@ -142,6 +142,7 @@ Result<std::vector<Znode>> find_holders(Znodes& znodes, const std::string& path)
       return std::vector{found.front()};
     }
     for (const Queue& queue : find_queues(found)) {
+      // The path of a semaphore's queue is "leases", also when the directory is its "locks".
       if (queue.path != directory && join_path(queue.named, "locks") != directory) continue;
       std::vector<Znode> holders;
       holders.reserve(queue.holders.size());
